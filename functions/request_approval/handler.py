@@ -54,11 +54,11 @@ _LOCK_WAIT_STATE: Final = "NotifyWaiting"
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
     """Publish an approval request, reminder, lock-wait or outcome notification, depending on `step`."""
     steps = {
-        "ask": _request_approval,
+        "requestApproval": _request_approval,
         "remind": _remind,
-        "wait": _notify_waiting,
-        "tell": _notify_outcome,
-        "stopped": _notify_stopped,
+        "notifyWaiting": _notify_waiting,
+        "notifyOutcome": _notify_outcome,
+        "notifyStopped": _notify_stopped,
     }
     return dispatch_step(event, steps)
 
@@ -81,7 +81,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     environment.audit_store.put_approval(approval)
     emit_approval_metric()
     _publish(environment, notification)
-    return {"askedUntil": approval.expires_at}
+    return {"expiresAt": approval.expires_at}
 
 
 def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
@@ -107,7 +107,7 @@ def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironm
     locked = state.input.get("locked")
     reason = format_execution_error(locked if isinstance(locked, dict) else None) or ""
     _publish(environment, build_waiting_notification(run.ref, run.plan_id, run.number, execution, reason))
-    return {"told": True}
+    return {"notified": True}
 
 
 def _notify_outcome(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:

@@ -221,7 +221,7 @@ class ApprovalWorkflow(Construct):
         functions = WorkflowTargets(
             partition=cdk.Aws.PARTITION,
             plan=self.planner.function.function_arn,
-            ask=self.requester.function.function_arn,
+            notify=self.requester.function.function_arn,
             decide=self.recorder.function.function_arn,
             execute=self.executor.function.function_arn,
             run=self._arns.run,
@@ -259,7 +259,7 @@ class ApprovalWorkflow(Construct):
                 detail={"stateMachineArn": [self._arns.run], "status": sorted(STOPPED_STATUSES)},
             ),
         )
-        payload = {"step": "stopped", "execution": events.EventField.from_path("$.detail.executionArn")}
+        payload = {"step": "notifyStopped", "execution": events.EventField.from_path("$.detail.executionArn")}
         rule.add_target(
             targets.LambdaFunction(
                 self.requester.function, event=events.RuleTargetInput.from_object(payload), retry_attempts=5

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from driftwarden.core import errors
 from infra.shared.asl import (
     CRASH_ERRORS,
     EXECUTION_EXISTS_ERRORS,
@@ -25,20 +26,27 @@ from infra.shared.asl import (
     build_retrier,
 )
 
-SERVICE_UNAVAILABLE = "ServiceUnavailableError"
+
+def _list_error_names(*classes: type[errors.DriftwardenError]) -> list[str]:
+    """Lambda reports an error by its exact class name, so a name does not match subclasses."""
+    return [error_class.__name__ for error_class in classes]
+
+
+SERVICE_UNAVAILABLE = errors.ServiceUnavailableError.__name__
 """Raised by a function when its own call to Step Functions fails."""
-INVALID_REQUEST_ERRORS = ["UsageError", "GateError"]
-"""The request is malformed or the stack allows no reverts. Lambda reports errors by class name."""
-NON_RETRYABLE_ERRORS = [
-    "UnverifiedInvocationError",
-    "GateError",
-    "NotAllowed",
-    "PlanMismatch",
-    "UnknownPlan",
-    "UsageError",
-    "ConfigurationError",
-    "RoleNotAssumed",
-]
+TRANSIENT_ERRORS = [errors.PublishError.__name__, SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS]
+INVALID_REQUEST_ERRORS = _list_error_names(errors.UsageError, errors.GateError)
+"""The request is malformed or the stack allows no reverts."""
+NON_RETRYABLE_ERRORS = _list_error_names(
+    errors.UnverifiedInvocationError,
+    errors.GateError,
+    errors.NotAllowed,
+    errors.PlanMismatch,
+    errors.UnknownPlan,
+    errors.UsageError,
+    errors.ConfigurationError,
+    errors.RoleNotAssumed,
+)
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
 """Functions receive only the execution ARN and fetch everything else from Step Functions."""
 
@@ -49,7 +57,7 @@ class WorkflowTargets:
 
     partition: str
     plan: str
-    ask: str
+    notify: str
     decide: str
     execute: str
     run: str
@@ -65,9 +73,9 @@ def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
     return {
         "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to cancel. "
         "Nothing changes until the plan is approved.",
-        "StartAt": "Taken back?",
+        "StartAt": "IsCancellation",
         "States": {
-            "Taken back?": build_choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
+            "IsCancellation": build_choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
             **_build_planning_states(functions),
             "Cancel": {
                 **_build_decision_task(functions, "cancel"),
@@ -95,27 +103,31 @@ def build_run_definition(
     """
     return {
         "Comment": "Started by the state machine revert, once for each plan; others are refused.",
-        "StartAt": "RemindLater",
+        "StartAt": "ScheduleReminder",
         "States": {
-            "RemindLater": _build_reminder_task(functions),
+            "ScheduleReminder": _build_reminder_task(functions),
             **_build_approval_states(functions, approval_seconds, "Identify" if four_eyes else "Execute"),
             **(_build_identity_states(functions) if four_eyes else {}),
             **_build_execution_states(functions),
             **_build_notification_states(
                 functions,
                 {
-                    "NotifyOutcome": "All reverted?",
+                    "NotifyOutcome": "CheckOutcome",
                     "NotifyRejected": "Rejected",
                     "NotifyCancelled": "Cancelled",
                     "NotifyExpired": "Expired",
                     "NotifyFailed": "Failed",
                 },
             ),
-            "All reverted?": build_choice(
-                "$.told.ending", {"StringEquals": "reverted"}, "Reverted", "PartiallyReverted"
+            "CheckOutcome": build_choice(
+                "$.notification.ending", {"StringEquals": "reverted"}, "Reverted", "PartiallyReverted"
             ),
             **{name: {"Type": "Succeed"} for name in ("Reverted", "Rejected", "Cancelled", "Expired")},
-            "PartiallyReverted": {"Type": "Fail", "Error": "PartiallyReverted", "CausePath": "$.told.cause"},
+            "PartiallyReverted": {
+                "Type": "Fail",
+                "Error": "PartiallyReverted",
+                "CausePath": "$.notification.cause",
+            },
             **_build_failure_states(),
         },
     }
@@ -139,15 +151,11 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
             "Wait": {"Type": "Wait", "Seconds": approval_seconds * 3 // 4, "Next": "Remind"},
             "Remind": {
                 **build_invoke_task(
-                    functions.get_target(functions.ask),
+                    functions.get_target(functions.notify),
                     {"step": "remind", "execution.$": "$.execution"},
                     ("reminded",),
                 ),
-                "Retry": [
-                    build_retrier(
-                        ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
-                    )
-                ],
+                "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 5)],
                 "End": True,
             },
         },
@@ -169,14 +177,14 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                 functions.get_target(functions.plan), {"step": "plan", **EXECUTION_PAYLOAD}, result_keys
             ),
             "ResultPath": "$.plan",
-            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5)],
+            "Retry": [build_retrier(TRANSIENT_ERRORS, 2, 5)],
             "Catch": [
                 build_catcher(INVALID_REQUEST_ERRORS, "Refused"),
                 build_catcher(["States.ALL"], "NotifyFailed"),
             ],
-            "Next": "Drifted?",
+            "Next": "CheckPlan",
         },
-        "Drifted?": {
+        "CheckPlan": {
             "Type": "Choice",
             "Choices": [
                 {"Variable": "$.plan.outcome", "StringEquals": outcome, "Next": next_state}
@@ -204,7 +212,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
             "ResultSelector": {"ExecutionArn.$": "$.ExecutionArn"},
             "ResultPath": "$.run",
             "Catch": [
-                build_catcher(EXECUTION_EXISTS_ERRORS, "AlreadyOpen", "$.taken"),
+                build_catcher(EXECUTION_EXISTS_ERRORS, "AlreadyOpen", "$.startError"),
                 build_catcher(["States.ALL"], "NotifyFailed"),
             ],
             "Next": "Opened",
@@ -219,11 +227,7 @@ def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
             {"step": step, **EXECUTION_PAYLOAD},
             ("planId", "decision", "resources", "removals", "missing", "revert"),
         ),
-        "Retry": [
-            build_retrier(
-                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 2, 5
-            )
-        ],
+        "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 2, 5)],
     }
 
 
@@ -239,7 +243,7 @@ def _build_reminder_task(functions: WorkflowTargets) -> State:
         },
         "ResultSelector": {"execution.$": "$.ExecutionArn"},
         "ResultPath": "$.reminder",
-        "Catch": [build_catcher(["States.ALL"], "WaitForApproval", "$.noReminder")],
+        "Catch": [build_catcher(["States.ALL"], "WaitForApproval", "$.reminderError")],
         "Next": "WaitForApproval",
     }
 
@@ -255,7 +259,7 @@ def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
             ),
             "ResultPath": "$.identity",
             "Retry": [
-                build_retrier(["IdentityUnknown"], 60, 30, backoff=1),
+                build_retrier(_list_error_names(errors.IdentityUnknown), 60, 30, backoff=1),
                 build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5),
             ],
             "Catch": [build_catcher(["States.ALL"], "NotifyFailed")],
@@ -271,18 +275,18 @@ def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: s
             "Resource": f"{LAMBDA_INVOKE.format(partition=functions.partition)}.waitForTaskToken",
             "TimeoutSeconds": seconds,
             "Parameters": {
-                "FunctionName": functions.ask,
-                "Payload": {"step": "ask", "taskToken.$": "$$.Task.Token", **EXECUTION_PAYLOAD},
+                "FunctionName": functions.notify,
+                "Payload": {"step": "requestApproval", "taskToken.$": "$$.Task.Token", **EXECUTION_PAYLOAD},
             },
             "ResultPath": "$.decision",
-            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 5, 4)],
+            "Retry": [build_retrier(TRANSIENT_ERRORS, 5, 4)],
             "Catch": [
                 build_catcher(["States.Timeout"], "NotifyExpired"),
                 build_catcher(["States.ALL"], "NotifyFailed"),
             ],
-            "Next": "Approved?",
+            "Next": "CheckDecision",
         },
-        "Approved?": {
+        "CheckDecision": {
             "Type": "Choice",
             "Choices": [
                 {"Variable": "$.decision.decision", "StringEquals": decision, "Next": next_state}
@@ -299,8 +303,8 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
         # Listed first because the last retrier matches any error.
         build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
         # Each attempt completes some resources.
-        build_retrier(["DeadlineExceededError"], 1, 100, backoff=1),
-        build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5),
+        build_retrier(_list_error_names(errors.DeadlineExceededError), 1, 100, backoff=1),
+        build_retrier(TRANSIENT_ERRORS, 2, 5),
         build_retrier(CRASH_ERRORS, 10, 3),
     ]
     execute = {
@@ -313,26 +317,24 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
     return {
         "Execute": {
             **execute,
-            "Retry": [build_retrier(["LockHeld"], 1, 0), *retriers],
-            "Catch": [build_catcher(["LockHeld"], "NotifyWaiting", "$.locked"), failed],
+            "Retry": [build_retrier(_list_error_names(errors.LockHeld), 1, 0), *retriers],
+            "Catch": [build_catcher(_list_error_names(errors.LockHeld), "NotifyWaiting", "$.locked"), failed],
         },
         "NotifyWaiting": {
             **build_invoke_task(
-                functions.get_target(functions.ask), {"step": "wait", **EXECUTION_PAYLOAD}, ("told",)
+                functions.get_target(functions.notify),
+                {"step": "notifyWaiting", **EXECUTION_PAYLOAD},
+                ("notified",),
             ),
             "ResultPath": "$.waiting",
-            "Retry": [
-                build_retrier(
-                    ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 3
-                )
-            ],
-            "Catch": [build_catcher(["States.ALL"], "ExecuteOnceUnlocked", "$.notTold")],
-            "Next": "ExecuteOnceUnlocked",
+            "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 3)],
+            "Catch": [build_catcher(["States.ALL"], "ExecuteAfterUnlock", "$.notificationError")],
+            "Next": "ExecuteAfterUnlock",
         },
-        "ExecuteOnceUnlocked": {
+        "ExecuteAfterUnlock": {
             **execute,
             # The lock of a crashed attempt expires after 30 minutes.
-            "Retry": [build_retrier(["LockHeld"], 60, 6), *retriers],
+            "Retry": [build_retrier(_list_error_names(errors.LockHeld), 60, 6), *retriers],
             "Catch": [failed],
         },
         "Verify": {
@@ -355,20 +357,16 @@ def _build_notification_states(functions: WorkflowTargets, transitions: dict[str
     """Build the outcome states. The function derives the message from the state's name."""
     task = {
         **build_invoke_task(
-            functions.get_target(functions.ask),
-            {"step": "tell", **EXECUTION_PAYLOAD},
+            functions.get_target(functions.notify),
+            {"step": "notifyOutcome", **EXECUTION_PAYLOAD},
             ("ending", "outcome", "cause"),
         ),
-        "ResultPath": "$.told",
-        "Retry": [
-            build_retrier(
-                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
-            )
-        ],
+        "ResultPath": "$.notification",
+        "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 5)],
         # For an unverified execution, only the rejected attempt is reported.
         "Catch": [
-            build_catcher(["UnverifiedInvocationError"], "Refused"),
-            build_catcher(["States.ALL"], "NobodyTold", "$.notTold"),
+            build_catcher(_list_error_names(errors.UnverifiedInvocationError), "Refused"),
+            build_catcher(["States.ALL"], "NotificationFailed", "$.notificationError"),
         ],
     }
     return {name: {**task, "Next": next_state} for name, next_state in transitions.items()}
@@ -379,9 +377,9 @@ def _build_failure_states() -> dict[str, State]:
         "Failed": _build_fail_state("$.error"),
         # An invalid request fails without notifying subscribers.
         "Refused": _build_fail_state("$.error"),
-        "NobodyTold": {
+        "NotificationFailed": {
             "Type": "Fail",
-            "Error": "NobodyTold",
+            "Error": "NotificationFailed",
             "Cause": "The run finished, but the outcome notification could not be sent. Read the outcome "
             "document or the steps of this execution.",
         },

@@ -164,7 +164,7 @@ def _attack(operators: GateDriver, run: PendingRun) -> dict[str, str]:
     operators.forge(key, document)
     calls["a forged decision"] = operators.invoke("Executor", _build_execute_event(run))
     operators.delete_forged(key)
-    event = {"step": "tell", "ending": "executed", "execution": run.execution}
+    event = {"step": "notifyOutcome", "ending": "executed", "execution": run.execution}
     calls["a forged outcome"] = operators.invoke("Requester", event)
     return calls
 

@@ -25,7 +25,7 @@ ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTIL
 
 
 def build_definitions() -> list[dict[str, Any]]:
-    names = ("plan", "ask", "decide", "execute", "run", "remind")
+    names = ("plan", "notify", "decide", "execute", "run", "remind")
     functions = WorkflowTargets(partition="aws", **{name: name for name in names})
     return [
         build_revert_definition(functions),
@@ -59,7 +59,7 @@ def test_diagram_has_all_states() -> None:
 def test_diagram_transitions_exist() -> None:
     states = {name: state for machine in build_definitions() for name, state in machine["States"].items()}
     starts = {"Plan", "Cancel"}
-    opened = ("Open", "RemindLater")
+    opened = ("Open", "ScheduleReminder")
     unmatched = [
         (before, after)
         for before, after in ARROWS

@@ -46,7 +46,7 @@ SHOP = '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\n'
 FUNCTIONS = WorkflowTargets(
     partition="aws",
     plan="plan",
-    ask="ask",
+    notify="notify",
     decide="decide",
     execute="execute",
     run="run",
@@ -398,18 +398,18 @@ class TestStateMachines:
         predecessors = {
             name: state
             for name, state in self.STATES.items()
-            if '"Execute"' in json.dumps(state) or '"ExecuteOnceUnlocked"' in json.dumps(state)
+            if '"Execute"' in json.dumps(state) or '"ExecuteAfterUnlock"' in json.dumps(state)
         }
-        assert set(predecessors) == {"Approved?", "NotifyWaiting"}
-        transitions = {c["StringEquals"]: c["Next"] for c in self.STATES["Approved?"]["Choices"]}
+        assert set(predecessors) == {"CheckDecision", "NotifyWaiting"}
+        transitions = {c["StringEquals"]: c["Next"] for c in self.STATES["CheckDecision"]["Choices"]}
         assert transitions == {"approve": "Execute", "cancel": "NotifyCancelled"}
-        assert self.STATES["Approved?"]["Default"] == "NotifyRejected"
+        assert self.STATES["CheckDecision"]["Default"] == "NotifyRejected"
         assert '"execute"' not in json.dumps(DEFINITIONS["revert"])
 
     @pytest.mark.parametrize("name", ["revert", "run"])
     def test_every_task_has_catch_all(self, name: str) -> None:
-        outcome_states = ("NotifyFailed", "NotifyOutcome", "NobodyTold", "Refused")
-        resume_states = ("WaitForApproval", "ExecuteOnceUnlocked")
+        outcome_states = ("NotifyFailed", "NotifyOutcome", "NotificationFailed", "Refused")
+        resume_states = ("WaitForApproval", "ExecuteAfterUnlock")
         for state_name, state in DEFINITIONS[name]["States"].items():
             if state["Type"] == "Task":
                 (catch_all,) = (c for c in state["Catch"] if c["ErrorEquals"] == ["States.ALL"])

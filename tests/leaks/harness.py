@@ -149,7 +149,7 @@ class LeakHarness:
         notifier, recorder = request_approval.handler.handler, record_decision.handler.handler
         self.states.enter(run, "WaitForApproval", LATER)
         self.states.waiting["token"] = run
-        yield "ask", self._run_step("ask", run, notifier, taskToken="token")
+        yield "requestApproval", self._run_step("requestApproval", run, notifier, taskToken="token")
         yield "remind", self._run_step("remind", run, notifier)
         decision = {
             "planId": self.states.get_state_input(run)["planId"],
@@ -160,8 +160,8 @@ class LeakHarness:
         self.trail = {f"{REVERT}:one": "ann", f"{DECIDE}:one": "bob"}
         for step, state, handler in (
             ("identify", "Identify", recorder),
-            ("wait", "NotifyWaiting", notifier),
-            ("execute", "ExecuteOnceUnlocked", execute_revert.handler.handler),
+            ("notifyWaiting", "NotifyWaiting", notifier),
+            ("execute", "ExecuteAfterUnlock", execute_revert.handler.handler),
             ("verify", "Verify", plan_revert.handler.handler),
         ):
             self.states.enter(run, state, locked={"Error": "Locked", "Cause": reason})
@@ -171,9 +171,9 @@ class LeakHarness:
         """Send the outcome notifications for a completed, a failed and an aborted execution."""
         notifier = request_approval.handler.handler
         self.states.enter(run, "NotifyOutcome")
-        yield "tell", self._run_step("tell", run, notifier)
+        yield "notifyOutcome", self._run_step("notifyOutcome", run, notifier)
         self.states.enter(run, "NotifyFailed", error={"Error": "E", "Cause": reason})
-        yield "tell of a failure", self._run_step("tell", run, notifier, name="tell of a failure")
+        yield "notifyFailure", self._run_step("notifyOutcome", run, notifier, name="notifyFailure")
         self.states.end(run, "ABORTED", cause=reason)
         yield "tell of a stop", self._run_step("stopped", run, notifier, name="tell of a stop")
 

@@ -148,7 +148,7 @@ CHANNELS = {
     ),
     "reverting": OutputChannel(
         invoke_drift("--revert", "--yes"),
-        (PRINT_SITE, "remediation/revert.py:_RevertWorker._redact", *PLAN_SITES),
+        (PRINT_SITE, "remediation/revert_worker.py:RevertWorker._redact", *PLAN_SITES),
     ),
     "an error on the command line": OutputChannel(
         invoke_drift(), (PRINT_SITE,), prepare=fail_operation("GetObject", UNRESOLVED)
@@ -188,21 +188,23 @@ CHANNELS = {
         log_secret_from_library,
     ),
     "the plan of the gate": OutputChannel(
-        invoke_gate("s3 plans/", until="wait"), (SCAN_SITE, *PLAN_SITES), ()
+        invoke_gate("s3 plans/", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES), ()
     ),
     "the mail that asks for approval": OutputChannel(
-        invoke_gate("ask: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+        invoke_gate("ask: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
     ),
-    "the stored approval": OutputChannel(invoke_gate("s3 approvals/", until="wait"), (APPROVAL_SITE,), ()),
+    "the stored approval": OutputChannel(
+        invoke_gate("s3 approvals/", until="notifyWaiting"), (APPROVAL_SITE,), ()
+    ),
     "the stored decision": OutputChannel(
-        invoke_gate("s3 decisions/", until="wait"),
+        invoke_gate("s3 decisions/", until="notifyWaiting"),
         ("record_decision/inputs.py:DecisionInput.to_request",),
         (),
     ),
     "the stored results": OutputChannel(
         invoke_gate("s3 results/", until="execute"),
         (
-            "remediation/revert.py:_RevertWorker._redact",
+            "remediation/revert_worker.py:RevertWorker._redact",
             "remediation/approval/executor.py:_ResultRecorder.build_result",
         ),
         (),
@@ -217,10 +219,12 @@ CHANNELS = {
     ),
     "the mail that tells of a stop": OutputChannel(invoke_gate("tell of a stop: email"), OUTCOME_SITES, ()),
     "the mail that reminds of a question": OutputChannel(
-        invoke_gate("remind: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+        invoke_gate("remind: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
     ),
     "the mail that tells what a run waits for": OutputChannel(
-        invoke_gate("wait: email", until="wait"), ("request_approval/events.py:format_execution_error",), ()
+        invoke_gate("wait: email", until="notifyWaiting"),
+        ("request_approval/events.py:format_execution_error",),
+        (),
     ),
 }
 RESOURCE_SUBSET = (

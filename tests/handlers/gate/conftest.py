@@ -221,13 +221,15 @@ class GateHarness:
         by = {"request": request, "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request}
         self.states.start(f"{RUN}:{plan['name']}", {**self.run(plan), **by})
 
-    def request_approval(self, plan: dict[str, Any], *, token: str = "", asked_at: datetime = LATER) -> Any:
+    def request_approval(
+        self, plan: dict[str, Any], *, token: str = "", requested_at: datetime = LATER
+    ) -> Any:
         token = token or "token-1"
         execution = f"{RUN}:{plan['name']}"
-        self.states.enter(execution, "WaitForApproval", asked_at)
+        self.states.enter(execution, "WaitForApproval", requested_at)
         self.states.waiting[token] = execution
         return self.call(
-            request_approval.handler, {"step": "ask", "execution": execution, "taskToken": token}
+            request_approval.handler, {"step": "requestApproval", "execution": execution, "taskToken": token}
         )
 
     def decide(
@@ -261,13 +263,13 @@ class GateHarness:
 
     def notify(self, plan: dict[str, Any], ending: str = "executed", **extra: Any) -> Any:
         state = "NotifyOutcome" if ending == "executed" else f"Notify{ending.capitalize()}"
-        return self._invoke_in_state(state, plan, request_approval.handler, "tell", **extra)
+        return self._invoke_in_state(state, plan, request_approval.handler, "notifyOutcome", **extra)
 
     def fail(self, execution_input: dict[str, Any], error: dict[str, Any]) -> Any:
         """Report a request that failed before a plan was created."""
         execution = self.request(execution_input)
         self.states.enter(execution, "NotifyFailed", error=error)
-        return self.call(request_approval.handler, {"step": "tell", "execution": execution})
+        return self.call(request_approval.handler, {"step": "notifyOutcome", "execution": execution})
 
     def stop(self, plan: dict[str, Any], **extra: Any) -> Any:
         """Abort the run and deliver the EventBridge event."""
@@ -275,7 +277,7 @@ class GateHarness:
         return self.send_stop_event(plan)
 
     def send_stop_event(self, plan: dict[str, Any]) -> Any:
-        event = {"step": "stopped", "execution": f"{RUN}:{plan['name']}"}
+        event = {"step": "notifyStopped", "execution": f"{RUN}:{plan['name']}"}
         return self.call(request_approval.handler, event)
 
     def remind(self, plan: dict[str, Any]) -> Any:
@@ -283,7 +285,9 @@ class GateHarness:
         return self.call(request_approval.handler, event)
 
     def wait(self, plan: dict[str, Any], **locked: Any) -> Any:
-        return self._invoke_in_state("NotifyWaiting", plan, request_approval.handler, "wait", locked=locked)
+        return self._invoke_in_state(
+            "NotifyWaiting", plan, request_approval.handler, "notifyWaiting", locked=locked
+        )
 
     def _invoke_in_state(self, state: str, plan: dict[str, Any], module: Any, step: str, **extra: Any) -> Any:
         execution = f"{RUN}:{plan['name']}"

@@ -37,7 +37,7 @@ from infra.approval.definitions import (
 
 ACCOUNT: Final = "123456789012"
 ROLE: Final = f"arn:aws:iam::{ACCOUNT}:role/machines"
-FUNCTIONS: Final = ("plan", "ask", "decide", "execute")
+FUNCTIONS: Final = ("plan", "notify", "decide", "execute")
 _TIMEOUT_SECONDS: Final = 60.0
 
 Function = Callable[[dict[str, Any]], Any]

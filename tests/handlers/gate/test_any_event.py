@@ -39,15 +39,15 @@ GATE_HANDLERS = (
 STEPS = (
     "plan",
     "verify",
-    "ask",
+    "requestApproval",
     "decide",
     "cancel",
     "identify",
     "execute",
-    "tell",
-    "wait",
+    "notifyOutcome",
+    "notifyWaiting",
     "remind",
-    "stopped",
+    "notifyStopped",
 )
 ENVIRONMENT = ScannerEnvironment.load(
     {"REPORTS_BUCKET": "reports", "ALERTS_TOPIC_ARN": "arn:aws:sns:us-east-1:111122223333:alerts"}

@@ -292,7 +292,7 @@ class TestForgedRuns:
 
 class TestOtherDirectInvocations:
     def test_forged_outcome_is_not_published(self, gate: Any, plan: dict[str, Any]) -> None:
-        event = {"step": "tell", "ending": "executed", "execution": f"{RUN}:{plan['name']}"}
+        event = {"step": "notifyOutcome", "ending": "executed", "execution": f"{RUN}:{plan['name']}"}
         with pytest.raises(UnverifiedInvocationError, match="is not in state Notify"):
             gate.call(request_approval.handler, event)
         assert (gate.list_documents("outcomes"), receive_notification_kinds(gate)) == ([], ["callRefused"])
@@ -309,7 +309,7 @@ class TestOtherDirectInvocations:
         assert gate.list_documents("verifications") == []
 
     def test_forged_token_does_not_block_real_token(self, gate: Any, plan: dict[str, Any]) -> None:
-        event = {"step": "ask", "execution": f"{RUN}:{plan['name']}", "taskToken": "made-up"}
+        event = {"step": "requestApproval", "execution": f"{RUN}:{plan['name']}", "taskToken": "made-up"}
         gate.call(request_approval.handler, event)
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
@@ -328,7 +328,7 @@ class TestAuditIntegrity:
         request = {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
         named = gate.states.start(f"{REVERT}:{plan['name']}", request)
         gate.states.enter(named, "NotifyFailed", error={"Error": "GateError", "Cause": "no"})
-        gate.call(request_approval.handler, {"step": "tell", "execution": named})
+        gate.call(request_approval.handler, {"step": "notifyOutcome", "execution": named})
         assert sorted(document["ending"] for document in gate.list_documents("outcomes")) == [
             "expired",
             "failed",

@@ -114,7 +114,7 @@ class TestDecision:
     def test_late_decision_is_not_stored(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
-        gate.request_approval(plan, asked_at=LONG_AGO)
+        gate.request_approval(plan, requested_at=LONG_AGO)
         with pytest.raises(ApprovalExpired, match="expired at 2020-01-01T01:00:00Z"):
             gate.decide(plan)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])

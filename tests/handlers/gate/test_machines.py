@@ -41,14 +41,14 @@ class ScriptedFunctions:
             "plan": [PLANNED],
             "verify": [{"inSync": 2}],
             "execute": [{"results": {"reverted": 2}}],
-            "wait": [{"told": True}],
+            "notifyWaiting": [{"notified": True}],
             "remind": [{"reminded": True}],
-            "tell": [{"ending": "reverted", "outcome": "s3://o", "cause": "Orders: failed: s3://o"}],
+            "notifyOutcome": [{"ending": "reverted", "outcome": "s3://o", "cause": "Orders: failed: s3://o"}],
             "decide": [{"planId": "p", "decision": "approve", **counts, "revert": "arn"}],
             "cancel": [{"planId": "p", "decision": "cancel", **counts, "revert": "arn"}],
         }
         self.decision = "approve"
-        interpreter.functions = dict.fromkeys(("plan", "ask", "decide", "execute"), self.call)
+        interpreter.functions = dict.fromkeys(("plan", "notify", "decide", "execute"), self.call)
 
     def call(self, event: dict[str, Any]) -> Any:
         responses = self.responses.get(event["step"])
@@ -108,7 +108,7 @@ class TestRequests:
         ended, states = script.request()
         assert (ended["status"], ended["error"], states[-1]) == ("FAILED", type(error).__name__, "Refused")
         assert str(error) in ended["cause"]
-        assert "tell" not in script.interpreter.calls
+        assert "notifyOutcome" not in script.interpreter.calls
 
     def test_other_failure_is_published(self, script: ScriptedFunctions) -> None:
         script.responses["plan"] = [errors.StateUnreadable("the state is broken")]
@@ -141,7 +141,7 @@ class TestRuns:
     @pytest.mark.parametrize(
         ("response", "previous_state", "last", "status"),
         [
-            ("approve", "All reverted?", "Reverted", "SUCCEEDED"),
+            ("approve", "CheckOutcome", "Reverted", "SUCCEEDED"),
             ("reject", "NotifyRejected", "Rejected", "SUCCEEDED"),
             ("cancel", "NotifyCancelled", "Cancelled", "SUCCEEDED"),
             ("anything", "NotifyRejected", "Rejected", "SUCCEEDED"),
@@ -156,7 +156,7 @@ class TestRuns:
         assert ("execute" in script.interpreter.calls) is (response == "approve")
 
     def test_partial_revert_fails_with_cause(self, script: ScriptedFunctions) -> None:
-        script.responses["tell"][0]["ending"] = "partiallyReverted"
+        script.responses["notifyOutcome"][0]["ending"] = "partiallyReverted"
         ended, _ = script.run()
         assert (ended["status"], ended["error"]) == ("FAILED", "PartiallyReverted")
         assert ended["cause"] == "Orders: failed: s3://o"
@@ -166,8 +166,11 @@ class TestRuns:
         script.responses["execute"] = [*lock_errors, {"results": {"reverted": 2}}]
         ended, states = script.run()
         assert ended["status"] == "SUCCEEDED"
-        assert states[3:6] == ["Execute", "NotifyWaiting", "ExecuteOnceUnlocked"]
-        assert (script.interpreter.calls.count("execute"), script.interpreter.calls.count("wait")) == (5, 1)
+        assert states[3:6] == ["Execute", "NotifyWaiting", "ExecuteAfterUnlock"]
+        assert (
+            script.interpreter.calls.count("execute"),
+            script.interpreter.calls.count("notifyWaiting"),
+        ) == (5, 1)
 
     def test_permanent_lock_fails_with_notification(self, script: ScriptedFunctions) -> None:
         script.responses["execute"] = [errors.LockHeld("locked by deploy")]
@@ -197,12 +200,12 @@ class TestRuns:
     def test_outcome_is_published_if_verification_fails(self, script: ScriptedFunctions) -> None:
         script.responses["verify"] = [errors.StateError("gone")]
         _, states = script.run()
-        assert states[-3:] == ["NotifyOutcome", "All reverted?", "Reverted"]
+        assert states[-3:] == ["NotifyOutcome", "CheckOutcome", "Reverted"]
 
     def test_failed_notification_fails_run(self, script: ScriptedFunctions) -> None:
-        script.responses["tell"] = [errors.PublishError("no topic")]
+        script.responses["notifyOutcome"] = [errors.PublishError("no topic")]
         ended, _ = script.run()
-        assert (ended["status"], ended["error"]) == ("FAILED", "NobodyTold")
+        assert (ended["status"], ended["error"]) == ("FAILED", "NotificationFailed")
 
     def test_run_expires_without_decision(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         script = ScriptedFunctions(Interpreter(monkeypatch, approval_seconds=1))
@@ -225,7 +228,7 @@ class TestFourEyes:
         strict.responses["identify"] = [*late, *strict.responses["identify"]]
         ended, states = strict.run()
         assert ended["status"] == "SUCCEEDED"
-        assert states[2:5] == ["Approved?", "Identify", "Execute"]
+        assert states[2:5] == ["CheckDecision", "Identify", "Execute"]
         assert json.loads(ended["output"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
 
     @pytest.mark.parametrize(
@@ -270,7 +273,7 @@ class TestWithRealHandlers:
         interpreter = Interpreter(monkeypatch)
         modules = {
             "plan": plan_revert.handler,
-            "ask": request_approval.handler,
+            "notify": request_approval.handler,
             "decide": record_decision.handler,
             "execute": execute_revert.handler,
         }
@@ -281,7 +284,7 @@ class TestWithRealHandlers:
 
     def open_run(self, interpreter: Interpreter) -> tuple[dict[str, Any], str]:
         output = json.loads(interpreter.wait_for_end(interpreter.start("revert", REQUEST))["output"])
-        interpreter.wait_until(lambda: "ask" in interpreter.calls)
+        interpreter.wait_until(lambda: "requestApproval" in interpreter.calls)
         return output["plan"], output["run"]["ExecutionArn"]
 
     def test_approved_resource_is_reverted(self, whole: tuple[Any, Interpreter]) -> None:

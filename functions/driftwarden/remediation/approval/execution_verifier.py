@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 OPEN_STATE: Final = "Open"
 """The state of `revert` that starts a run."""
 APPROVAL_STATE: Final = "WaitForApproval"
-EXECUTE_STATES: Final = ("Execute", "ExecuteOnceUnlocked")
+EXECUTE_STATES: Final = ("Execute", "ExecuteAfterUnlock")
 IDENTIFY_STATE: Final = "Identify"
 VERIFY_STATE: Final = "Verify"
 RUNNING: Final = "RUNNING"
