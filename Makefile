@@ -116,6 +116,7 @@ invoke: .venv/.stamp
 schemas: .venv/.stamp
 	@$(PY) .ci/generate_schemas.py
 	@$(PY) .ci/generate_iam_arns.py
+	@$(PY) .ci/generate_config_reference.py
 	@$(PY) .ci/generate_type_reference.py
 	@$(PY) -m driftwarden.reports.document
 	@$(PY) -m driftwarden.notifications.sinks.eventbridge

@@ -7,6 +7,7 @@ import sys
 import zlib
 from pathlib import Path
 
+import generate_config_reference
 import generate_iam_arns
 import generate_schemas
 import generate_type_reference
@@ -42,6 +43,7 @@ def main() -> int:
     if unpack(fresh) != unpack(generate_schemas.TARGET.read_bytes()):
         stale.append(f"{generate_schemas.TARGET}: run `make schemas`")
     for path, text in (
+        (generate_config_reference.TARGET, generate_config_reference.render_page()),
         (REPORT_SCHEMA, document.render_schema()),
         (EVENT_SCHEMA, eventbridge.render_schema()),
         (FLEET_SCHEMA, fleet_report.render_schema()),

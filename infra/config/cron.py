@@ -19,8 +19,8 @@ _MINUTES_PER_UNIT: Final = {"minute": 1, "hour": 60, "day": 24 * 60}
 _MINUTES_PER_DAY: Final = 24 * 60
 _MONTHS: Final = {name.upper(): n for n, name in enumerate(calendar.month_abbr) if name}
 _WEEKDAYS: Final = {name: n for n, name in enumerate(("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"), 1)}
-_SAMPLE_PERIOD: Final = (date(2027, 1, 1), 8 * 366)
-"""Start date and length in days of the simulated period, which includes leap years."""
+_SAMPLE_DAYS: Final = 9 * 366
+"""Length of the simulated period, which starts today and includes two leap days."""
 
 DayPredicate = Callable[[date], bool]
 
@@ -70,8 +70,8 @@ def _compute_cron_interval(fields: list[str]) -> int:
     )
     on_day = _parse_day_fields(fields[2], fields[4])
     starts = sorted(hour * 60 + minute for hour in hours for minute in minutes)
-    first, count = _SAMPLE_PERIOD
-    days = (first + timedelta(days=n) for n in range(count))
+    today = date.today()
+    days = (today + timedelta(days=n) for n in range(_SAMPLE_DAYS))
     run_days = [day for day in days if day.month in months and day.year in years and on_day(day)]
     if len(run_days) * len(starts) <= 1:
         raise ValueError("the schedule runs never or only once in the coming years")

@@ -7,90 +7,47 @@ from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from pydantic import (
-    AfterValidator,
     BaseModel,
-    ConfigDict,
     Field,
-    StringConstraints,
     ValidationInfo,
     field_validator,
     model_validator,
 )
 
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.settings import TABLE_CONFIG, RoleArn
 from driftwarden.core.toml_file import read_toml
 from driftwarden.fleet.sources import DEPLOYMENT_ONLY_KEYS, FleetDefinition
-from infra.config.state_file import ROLE_ARN_PATTERN, read_state_file
+from infra.config.fields import (
+    BucketName,
+    CallerPattern,
+    DeploymentName,
+    EventBus,
+    ExternalId,
+    FleetName,
+    GroupName,
+    KeyArn,
+    OwnerName,
+    PolicyArn,
+    Prefix,
+    ReadAction,
+    Region,
+    ScheduleExpression,
+    SecretArn,
+    ServiceName,
+    StackName,
+    Subscriber,
+    TagKey,
+    TagValue,
+    TimeSpan,
+    TimeZone,
+    TypeName,
+    WriteAction,
+)
+from infra.config.state_file import read_state_file
 from infra.config.validators import (
     SECONDS_PER_UNIT,
-    validate_approval_timeout,
-    validate_region,
-    validate_schedule,
-    validate_tag_key,
-    validate_timezone,
 )
-
-ACCOUNT = r"\d{12}"
-PARTITION = r"arn:aws[a-z-]*"
-
-DeploymentName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,19}$")]
-Region = Annotated[
-    str, StringConstraints(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$"), AfterValidator(validate_region)
-]
-StackName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9~-]{0,254}$")]
-BucketName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$")]
-Prefix = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9!_.()'-]+(/[A-Za-z0-9!_.()'-]+)*$")]
-ScheduleExpression = Annotated[
-    str, StringConstraints(pattern=r"^(rate|cron)\([^()]+\)$"), AfterValidator(validate_schedule)
-]
-TimeZone = Annotated[
-    str, StringConstraints(pattern=r"^[A-Za-z]+(/[\w+-]+)*$"), AfterValidator(validate_timezone)
-]
-RoleArn = Annotated[str, StringConstraints(pattern=ROLE_ARN_PATTERN)]
-KeyArn = Annotated[str, StringConstraints(pattern=f"^{PARTITION}:kms:[a-z0-9-]+:{ACCOUNT}:key/[\\w-]+$")]
-SecretArn = Annotated[
-    str,
-    StringConstraints(
-        pattern=f"^{PARTITION}:(secretsmanager:[a-z0-9-]+:{ACCOUNT}:secret:[\\w/+=.@-]+"
-        f"|ssm:[a-z0-9-]+:{ACCOUNT}:parameter/[\\w./-]+)$"
-    ),
-]
-ReadAction = Annotated[
-    str, StringConstraints(pattern=r"^[a-z0-9-]+:(Describe|List|Get|BatchGet|BatchDescribe)[A-Za-z0-9]+$")
-]
-WriteAction = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+:[A-Z][A-Za-z0-9]+$")]
-ServiceName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+\.amazonaws\.com(\.cn)?$")]
-PolicyArn = Annotated[
-    str, StringConstraints(pattern=f"^{PARTITION}:iam::({ACCOUNT}|aws):policy/[\\w+=,.@/-]+$")
-]
-ExternalId = Annotated[str, StringConstraints(pattern=r"^[\w+=,.@:/-]{2,64}$")]
-FleetName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9-]{0,39}$")]
-TimeSpan = Annotated[
-    str, StringConstraints(pattern=r"^[1-9]\d{0,5}[smhd]$"), AfterValidator(validate_approval_timeout)
-]
-TypeName = Annotated[str, StringConstraints(pattern=r"^\w+::\w+::\w+(::\w+)?$")]
-TagKey = Annotated[
-    str,
-    StringConstraints(min_length=1, max_length=128, pattern=r"^[\w .:/=+@-]+$"),
-    AfterValidator(validate_tag_key),
-]
-TagValue = Annotated[str, StringConstraints(max_length=256, pattern=r"^[\w .:/=+@-]*$")]
-CallerPattern = Annotated[
-    str, StringConstraints(pattern=f"^{PARTITION}:(iam|sts)::{ACCOUNT}:(user|assumed-role)/[\\w+=,.@/*-]+$")
-]
-EventBus = Annotated[
-    str,
-    StringConstraints(
-        pattern=f"^({PARTITION}:events:[a-z0-9-]+:{ACCOUNT}:event-bus/)?[A-Za-z0-9._-][A-Za-z0-9._/-]{{0,255}}$"
-    ),
-]
-OwnerName = Annotated[str, StringConstraints(min_length=1, max_length=256, pattern=r"^[\w .:/=+@-]+$")]
-GroupName = Annotated[str, StringConstraints(pattern=r"^[\w -]{1,64}$")]
-Subscriber = Annotated[
-    str,
-    StringConstraints(
-        pattern=f"^([^@\\s:/]+@[^@\\s]+|https://\\S+|{PARTITION}:sqs:[a-z0-9-]+:{ACCOUNT}:\\S+)$"
-    ),
-]
 
 REVERT_SETTINGS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
 SCANNER_ROLE_SETTINGS = (
@@ -105,7 +62,7 @@ SCANNER_ROLE_SETTINGS = (
 
 
 class _ConfigTable(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
+    model_config = TABLE_CONFIG
 
 
 class DeploymentDefaults(_ConfigTable):
@@ -116,13 +73,17 @@ class DeploymentDefaults(_ConfigTable):
     scanner_stacks: int = Field(default=10, ge=1, le=500)
     """Number of CloudFormation stacks that hold the scanners. Changing it redistributes them."""
     state_bucket: BucketName | None = None
-    """cdkd state bucket. Defaults to `cdkd-state-{account}`."""
+    """cdkd state bucket of the deployment's own account. Defaults to `cdkd-state-{account}`."""
     state_prefix: Prefix = "cdkd"
+    """Key prefix of the state in the bucket."""
     state_kms_key_arn: KeyArn | None = None
     """Customer managed KMS key of the state bucket, if any."""
     schedule: ScheduleExpression = "rate(1 hour)"
+    """EventBridge Scheduler expression for scans."""
     timezone: TimeZone = "UTC"
+    """Time zone of `cron(...)` schedules."""
     undeclared: Literal["report", "drift", "ignore"] = "drift"
+    """How to treat values that were added outside the template."""
     alert_subscriptions: list[Subscriber] = []
     """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
@@ -130,13 +91,15 @@ class DeploymentDefaults(_ConfigTable):
     owner_tag: TagKey | None = None
     """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
     report_retention_days: int = Field(default=400, ge=1, le=3650)
+    """Days until a stored report expires. The latest report of each stack is always kept."""
     object_lock: Literal["governance", "compliance"] | None = None
     """S3 Object Lock mode of the reports bucket, applied for the retention period."""
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
+    """Retention of the CloudWatch log groups."""
     flexible_window_minutes: int = Field(default=15, ge=0, le=1440)
     """Flexible time window that staggers the start of scheduled scans."""
-    metrics: Literal["stack", "deployment", "none"] = "stack"
-    """Granularity of CloudWatch metrics. The five per-stack metrics are the largest cost."""
+    metrics: Literal["stack", "deployment", "none"] = "none"
+    """Publish nine custom CloudWatch metrics (2.70 USD a month) per stack, or per account and region."""
     alarms: Literal["stack", "deployment"] = "stack"
     """Create two alarms per stack, or one set for the deployment."""
     reserved_concurrency: int | None = Field(default=None, ge=1)
@@ -204,15 +167,23 @@ class WatchedStack(_ConfigTable):
     """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName
+    """Stack name, as `driftwarden stacks` lists it."""
     region: Region
+    """Region of the stack."""
     schedule: ScheduleExpression | None = None
+    """Overrides the setting in `[defaults]`."""
     timezone: TimeZone | None = None
+    """Overrides the setting in `[defaults]`."""
     state_bucket: BucketName | None = None
+    """cdkd state bucket. With a role, the default is `cdkd-state-{account}` of the role's account."""
     state_prefix: Prefix | None = None
+    """Overrides the setting in `[defaults]`."""
     state_kms_key_arn: KeyArn | None = None
+    """Overrides the setting in `[defaults]`."""
     role_arn: RoleArn | None = None
     """Role to assume to read state and resources in another account."""
     undeclared: Literal["report", "drift", "ignore"] | None = None
+    """Overrides the setting in `[defaults]`."""
     owner: OwnerName | None = None
     """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
     secrets: list[SecretArn] = []
@@ -220,6 +191,7 @@ class WatchedStack(_ConfigTable):
     secret_kms_key_arns: list[KeyArn] = []
     """Customer managed KMS keys that encrypt `secrets`."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
+    """Restrict the scanner's role to reading these types."""
     extra_read_actions: list[ReadAction] = []
     """Additional IAM actions needed by Cloud Control read handlers."""
     batch_reads: bool = True
@@ -307,12 +279,17 @@ class ScheduledFleet(FleetDefinition):
     """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
 
     name: FleetName
+    """Unique name, used in reports and in the name of the state machine."""
     role_arns: list[RoleArn] = Field(default=[])
     """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
     state_bucket: BucketName | None = None
+    """cdkd state bucket. With a role, the default is `cdkd-state-{account}` of the role's account."""
     schedule: ScheduleExpression | None = None
+    """Overrides the setting in `[defaults]`."""
     timezone: TimeZone | None = None
+    """Overrides the setting in `[defaults]`."""
     event_bus: EventBus | None = None
+    """Name or ARN of the event bus that receives new, changed and resolved findings."""
 
     @model_validator(mode="after")
     def _validate_supported_settings(self) -> ScheduledFleet:
@@ -393,6 +370,13 @@ class _ConfigFile(DeploymentConfig):
             raise ValueError("stacks: add at least one [[stacks]] or [[fleets]] table")
         return self
 
+    @model_validator(mode="after")
+    def _validate_default_bucket(self) -> _ConfigFile:
+        roles = [*(stack.role_arn for stack in self.stacks), *(fleet.role_arns for fleet in self.fleets)]
+        if self.defaults.state_bucket and all(roles):
+            raise ValueError("defaults.state_bucket: not used with a role; set it in each stack or fleet")
+        return self
+
 
 def load_config(path: Path) -> DeploymentConfig:
     """Read and validate a configuration file.
@@ -400,4 +384,8 @@ def load_config(path: Path) -> DeploymentConfig:
     Raises:
         ConfigurationError: The file is invalid. The message gives the file, line and key of each error.
     """
-    return read_toml(path, _ConfigFile, example="infra/watched-stacks.example.toml")
+    if not path.exists():
+        raise ConfigurationError(
+            f"{path} does not exist. Run `driftwarden init`, or copy infra/watched-stacks.example.toml."
+        )
+    return read_toml(path, _ConfigFile, example="docs/configuration.md")

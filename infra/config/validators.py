@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from difflib import get_close_matches
 from functools import cache
 from typing import Final
 from zoneinfo import available_timezones
 
 from botocore.session import get_session
 
+from driftwarden.core.settings import suggest_similar
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.schema.store import list_known_types
 from infra.config.cron import compute_max_interval
 
 SECONDS_PER_UNIT: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
@@ -32,7 +34,7 @@ def list_regions() -> frozenset[str]:
 def validate_region(value: str) -> str:
     """Return `value`, or raise ValueError if it is not an AWS region."""
     if value not in list_regions():
-        raise ValueError(f"AWS has no region {value}{_suggest_similar(value, list_regions())}")
+        raise ValueError(f"AWS has no region {value}{suggest_similar(value, list_regions())}")
     return value
 
 
@@ -40,7 +42,7 @@ def validate_timezone(value: str) -> str:
     """Return `value`, or raise ValueError if an IANA database is installed and lacks the zone."""
     zones = available_timezones()
     if zones and value not in zones:
-        raise ValueError(f"{value} is not an IANA time zone{_suggest_similar(value, zones)}")
+        raise ValueError(f"{value} is not an IANA time zone{suggest_similar(value, zones)}")
     return value
 
 
@@ -66,6 +68,10 @@ def validate_tag_key(value: str) -> str:
     return value
 
 
-def _suggest_similar(value: str, known: frozenset[str] | set[str]) -> str:
-    close = get_close_matches(value, sorted(known), n=3, cutoff=0.75)
-    return f"; did you mean {' or '.join(close)}?" if close else ""
+def validate_type_name(value: str) -> str:
+    """Return `value`, or raise ValueError for an unknown type. Third-party types cannot be checked."""
+    is_third_party = value.count("::") > 1 and not value.upper().startswith("AWS:")
+    if is_third_party or value in list_known_types() or get_declaration(value):
+        return value
+    hint = suggest_similar(value, list_known_types()) or "; expected a name such as AWS::SQS::Queue"
+    raise ValueError(f"unknown resource type {value}{hint}")

@@ -8,6 +8,7 @@ from constructs import Construct
 from infra.approval.construct import ApprovalWorkflow
 from infra.assets.bundling import BuildTarget
 from infra.config.models import DeploymentConfig
+from infra.config.review import iter_warnings
 from infra.iam.nag import suppress_wildcard_arns
 from infra.scanner.change_events import ChangeEventPipeline
 from infra.scanner.monitoring import DeploymentMonitoring
@@ -24,6 +25,8 @@ def create_deployment_resources(
 ) -> DeploymentResources:
     """Create the shared key, reports bucket, topics, dead-letter queue and monitoring."""
     defaults = config.defaults
+    for warning in iter_warnings(config):
+        cdk.Annotations.of(scope).add_warning(warning)
     key = EncryptionKey(scope, "Encryption").key
     common = DeploymentResources(
         defaults=defaults,

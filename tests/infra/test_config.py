@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.fleet.sources import read_sources
 from infra.config.models import load_config
+from infra.config.review import iter_warnings, reject_placeholders
 from infra.config.state_file import read_state_file
 
 ConfigWriter = Callable[[str], Path]
@@ -62,6 +64,13 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
         ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
+        ("[defaults]\nfold_seconds = 1\n" + SHOP, 2, "renamed to batch_window_seconds"),
+        (SHOP + "secret_keys = []\n", 4, "renamed to secret_kms_key_arns"),
+        ('[[fleets]]\nname = "all"\nscans_at_once = 2\n', 3, "renamed to max_concurrency"),
+        (SHOP + 'role_arn = "reader"\n', 4, "expected a role ARN"),
+        (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 4, "did you mean AWS::SQS::Queue"),
+        (SHOP + 'resource_types = ["s3::bucket"]\n', 4, "did you mean AWS::S3::Bucket"),
+        ('[defaults]\nstate_bucket = "hub"\n' + SHOP + READER, 1, "state_bucket: not used with a role"),
         (SHOP + SHOP, 1, "stack Shop in eu-central-1 is listed twice"),
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
         (
@@ -150,3 +159,24 @@ def test_state_file_summary_skips_malformed_entries(tmp_path: Path) -> None:
     actual = read_state_file(path)
     assert actual.types == ("AWS::SQS::Queue", "AWS::SSM::Parameter")
     assert actual.parameters == ("/shop/limit",)
+
+
+def test_placeholders_are_named_by_setting(write_config: ConfigWriter) -> None:
+    subscribers = '[defaults]\nalert_subscriptions = ["ops@my-example.com", "ops@example.com"]\n'
+    with pytest.raises(ConfigurationError) as raised:
+        reject_placeholders(load_config(write_config(subscribers + SHOP + READER)))
+    keys = [line.partition(":")[0] for line in str(raised.value).splitlines()]
+    assert keys == ["defaults.alert_subscriptions.1", "stacks.0.role_arn"]
+
+
+def test_missing_subscriber_is_a_warning(write_config: ConfigWriter) -> None:
+    (warning,) = iter_warnings(load_config(write_config(SHOP)))
+    assert "alert_subscriptions" in warning
+    subscribed = write_config('[defaults]\nalert_subscriptions = ["ops@example.com"]\n' + SHOP)
+    assert not list(iter_warnings(load_config(subscribed)))
+
+
+def test_member_accounts_do_not_inherit_the_hub_bucket(write_config: ConfigWriter) -> None:
+    fleet = '[[fleets]]\nrole_arns = ["arn:aws:iam::444455556666:role/reader"]\n'
+    path = write_config('[defaults]\nstate_bucket = "hub"\n' + fleet + SHOP + SHOP + READER)
+    assert [source.state_bucket for source in read_sources(path)] == [None, "hub", None]

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from datetime import date
+from unittest.mock import Mock
+
 import pytest
 
 from infra.config.cron import compute_max_interval
@@ -61,3 +64,10 @@ def test_invalid_expression_error_names_field(expression: str, message: str) -> 
     with pytest.raises(ValueError) as raised:
         compute_max_interval(expression)
     assert message in str(raised.value)
+
+
+def test_schedules_are_evaluated_from_today(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("infra.config.cron.date", Mock(today=lambda: date(2050, 6, 1)))
+    assert compute_max_interval("cron(0 6 * * ? 2050)") == DAY
+    with pytest.raises(ValueError, match="never or only once"):
+        compute_max_interval("cron(0 6 * * ? 2030)")

@@ -5,11 +5,12 @@ from __future__ import annotations
 import re
 import tomllib
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from pydantic import BaseModel, ValidationError
 
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.settings import RENAMED_SETTINGS
 
 M = TypeVar("M", bound=BaseModel)
 
@@ -28,7 +29,7 @@ def read_toml(path: Path, model: type[M], *, example: str) -> M:
     try:
         text = path.read_text(encoding="utf-8")
     except OSError as error:
-        raise ConfigurationError(f"{path}: {error.strerror}. Copy {example} there and edit it.") from error
+        raise ConfigurationError(f"{path}: {error.strerror}. See {example}.") from error
     try:
         values = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
@@ -43,16 +44,16 @@ def _format_errors(path: Path, text: str, error: ValidationError, example: str) 
     messages = []
     for detail in error.errors(include_url=False):
         key = ".".join(str(part) for part in detail["loc"])
-        reason = _describe_error(detail["type"], detail["msg"], detail.get("ctx", {}), example)
+        reason = _describe_error(detail["type"], detail["msg"], key.rpartition(".")[2], example)
         messages.append(": ".join(filter(None, (f"{path}:{_find_line(text, detail['loc'])}", key, reason))))
     return "\n".join(messages)
 
 
-def _describe_error(kind: str, message: str, context: dict[str, Any], example: str) -> str:
+def _describe_error(kind: str, message: str, name: str, example: str) -> str:
+    if kind == "extra_forbidden" and name in RENAMED_SETTINGS:
+        return f"this setting was renamed to {RENAMED_SETTINGS[name]}"
     if kind == "extra_forbidden":
         return f"no such setting; {example} shows all of them"
-    if kind == "string_pattern_mismatch":
-        return f"invalid value; expected the form {context['pattern']}"
     return message.removeprefix("Value error, ")
 
 

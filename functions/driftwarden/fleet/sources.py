@@ -1,23 +1,5 @@
 """State sources, from the `[[fleets]]` and `[[stacks]]` tables of a configuration file.
 
-    [[fleets]]
-    name = "shops"                          # used in messages; every key is optional
-    role_arns = ["arn:aws:iam::444455556666:role/driftwarden-reader"]   # one state bucket each
-    profile = "hub"                         # profile that the CLI uses to assume those roles
-    state_bucket = "states"                 # `cdkd-state-{account}` when left out
-    state_prefix = "cdkd"
-    regions = ["eu-*"]
-    include = ["Shop-*"]
-    exclude = ["*-preview"]
-    owner = "team-shop"
-    owners = { "Shop-pay*" = "team-payments" }   # the first pattern that matches wins over `owner`
-    # Used only by the deployment:
-    schedule = "rate(1 day)"
-    max_concurrency = 20
-    tolerated_failure_percentage = 25                 # percent; above this, the run stops until it is redriven
-    digest = true                           # one alert per run and owner, instead of one per stack
-    attribution = true                      # and `security_hub`, `event_bus`, `chat`, as for a single stack
-
 Only the name, region, role and state location are read from `[[stacks]]` tables.
 """
 
@@ -33,40 +15,55 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from driftwarden.core.model import StackRef
+from driftwarden.core.settings import TABLE_CONFIG, RoleArn
 from driftwarden.core.toml_file import read_toml
 
 EXAMPLE_PATH: Final = "infra/examples/fleets.toml"
 
-RoleArn = Annotated[str, StringConstraints(pattern=r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$")]
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 
 
 class FleetDefinition(BaseModel):
     """A `[[fleets]]` table: stacks that are discovered by listing state buckets."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
+    model_config = TABLE_CONFIG
 
     name: str = ""
     profile: ShortString | None = None
+    """AWS profile for `driftwarden drift --fleet`. A deployment rejects it."""
     role_arns: list[RoleArn] = []
     state_bucket: ShortString | None = None
     state_prefix: ShortString | None = None
+    """Overrides the setting in `[defaults]`."""
     regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    """Glob patterns of the regions to scan."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    """Glob patterns of the stack names to scan."""
     exclude: list[ShortString] = []
+    """Glob patterns of the stack names to skip."""
     owner: str = ""
+    """Owner of the stacks, used to route alerts through `alert_owners`."""
     owners: dict[ShortString, ShortString] = {}
+    """Owners by stack name pattern. The first match takes precedence over `owner`."""
     undeclared: Literal["report", "drift", "ignore"] | None = None
+    """Overrides the setting in `[defaults]`."""
     schedule: ShortString | None = None
     timezone: ShortString | None = None
     max_concurrency: int = Field(default=20, ge=1, le=1000)
+    """Number of stacks scanned concurrently."""
     tolerated_failure_percentage: int = Field(default=25, ge=0, le=100)
+    """If more scans fail, the run stops until it is redriven."""
     shard_resources: int = Field(default=3000, ge=100)
+    """Resources per invocation when sharding a large stack."""
     attribution: bool = False
+    """Look up who made each change in CloudTrail event history."""
     security_hub: bool = False
+    """Import findings into Security Hub CSPM."""
     event_bus: ShortString | None = None
     chat: bool = False
+    """Also publish alerts to the chat topic."""
     digest: bool = False
+    """Send one alert per run and owner instead of one per stack."""
 
 
 DEPLOYMENT_ONLY_KEYS: Final = frozenset(
@@ -189,7 +186,7 @@ def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
                 fleet=fleet.name,
                 profile=fleet.profile,
                 role_arn=role_arn,
-                state_bucket=fleet.state_bucket or file.defaults.state_bucket,
+                state_bucket=fleet.state_bucket or (None if role_arn else file.defaults.state_bucket),
                 state_prefix=fleet.state_prefix or file.defaults.state_prefix or "cdkd",
                 include=tuple(product(fleet.include, fleet.regions)),
                 exclude=tuple(fleet.exclude),
@@ -201,7 +198,7 @@ def _iter_stack_sources(file: _ConfigFile) -> Iterator[StateSource]:
     """Group the listed stacks by role, bucket and prefix."""
     stacks_by_source: dict[tuple[str | None, str | None, str], list[tuple[str, str]]] = {}
     for stack in file.stacks:
-        bucket = stack.state_bucket or file.defaults.state_bucket
+        bucket = stack.state_bucket or (None if stack.role_arn else file.defaults.state_bucket)
         prefix = stack.state_prefix or file.defaults.state_prefix or "cdkd"
         stacks_by_source.setdefault((stack.role_arn, bucket, prefix), []).append((stack.name, stack.region))
     for (role_arn, bucket, prefix), include in stacks_by_source.items():

@@ -1,0 +1,62 @@
+"""Generate docs/configuration.md from the configuration models."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from pydantic import BaseModel
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+
+TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
+INTRODUCTION = """# Configuration reference
+
+<!-- Generated from infra/config/models.py by `make schemas`. -->
+
+`make deploy` reads `infra/watched-stacks.toml`, or the file named by `CONFIG=`. `driftwarden init` writes a
+minimal one. See [infra/examples](../infra/examples) for larger files."""
+TABLES: dict[str, type[BaseModel]] = {
+    "[defaults]": DeploymentDefaults,
+    "[[stacks]]": WatchedStack,
+    "[[fleets]]": ScheduledFleet,
+}
+
+
+def describe_value(schema: dict[str, Any]) -> str:
+    """Describe the values that a setting's JSON Schema allows."""
+    match schema:
+        case {"anyOf": [value, {"type": "null"}]}:
+            return describe_value(value)
+        case {"enum": choices}:
+            return ", ".join(f"`{json.dumps(choice)}`" for choice in choices)
+        case {"items": item} | {"additionalProperties": item}:
+            return f"{'list' if 'items' in schema else 'table'}; each value: {describe_value(item)}"
+        case {"minimum": low}:
+            return f"{low} to {schema['maximum']}" if "maximum" in schema else f"at least {low}"
+    return str(schema.get("format", schema["type"]))
+
+
+def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
+    yield f"\n## `{header}`\n\n{model.__doc__}\n"
+    yield "| Setting | Default | Description | Value |\n| --- | --- | --- | --- |"
+    for name, schema in model.model_json_schema()["properties"].items():
+        if "description" not in schema:
+            raise SystemExit(f"{model.__name__}.{name} needs a docstring")
+        default = f"`{json.dumps(schema['default'])}`" if "default" in schema else "required"
+        text = " ".join(schema["description"].split())
+        yield f"| `{name}` | {default.replace('`null`', 'unset')} | {text} | {describe_value(schema)} |"
+
+
+def render_page() -> str:
+    lines = [line for header, model in TABLES.items() for line in render_table(header, model)]
+    return "\n".join([INTRODUCTION, *lines, ""])
+
+
+if __name__ == "__main__":
+    TARGET.write_text(render_page(), encoding="utf-8")

@@ -1,0 +1,64 @@
+"""Validation of configuration settings, with errors that say what to write instead."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from difflib import get_close_matches
+from typing import Annotated, Any, Final
+
+from pydantic import AfterValidator, ConfigDict
+
+ROLE_ARN_PATTERN: Final = r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$"
+RENAMED_SETTINGS: Final = {
+    "fold_seconds": "batch_window_seconds",
+    "scans_at_once": "max_concurrency",
+    "secret_keys": "secret_kms_key_arns",
+    "spread_minutes": "flexible_window_minutes",
+    "state_key": "state_kms_key_arn",
+    "tolerated_failures": "tolerated_failure_percentage",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class StringFormat:
+    """Pydantic annotation that requires a full match of `pattern`.
+
+    `expected` describes the format in error messages and in the configuration reference.
+    """
+
+    pattern: str
+    expected: str
+
+    def validate(self, value: str) -> str:
+        """Return `value`, or raise ValueError if it has another format."""
+        if not re.fullmatch(self.pattern, value):
+            raise ValueError(f"invalid value; expected {self.expected}")
+        return value
+
+    def __get_pydantic_core_schema__(self, source: Any, handler: Any) -> Any:
+        return AfterValidator(self.validate).__get_pydantic_core_schema__(source, handler)
+
+    def __get_pydantic_json_schema__(self, schema: Any, handler: Any) -> Any:
+        return {**handler(schema), "format": self.expected}
+
+
+RoleArn = Annotated[str, StringFormat(ROLE_ARN_PATTERN, "a role ARN: `arn:aws:iam::ACCOUNT:role/NAME`")]
+SUBSCRIBER_FORMAT: Final = StringFormat(
+    r"[^@\s:/]+@[^@\s]+|https://\S+|arn:aws[a-z-]*:sqs:[a-z0-9-]+:\d{12}:\S+",
+    "an email address, an HTTPS URL or an SQS queue ARN",
+)
+
+
+TABLE_CONFIG: Final = ConfigDict(
+    extra="forbid", frozen=True, strict=True, defer_build=True, use_attribute_docstrings=True
+)
+"""Model settings for a table of the file. Attribute docstrings become the configuration reference."""
+
+
+def suggest_similar(value: str, known: Iterable[str]) -> str:
+    """Return `; did you mean ...?` with the closest known values, or an empty string."""
+    by_lower_case = {name.lower(): name for name in known}
+    close = get_close_matches(value.lower(), sorted(by_lower_case), n=3, cutoff=0.75)
+    return f"; did you mean {' or '.join(by_lower_case[name] for name in close)}?" if close else ""

@@ -1,0 +1,48 @@
+"""Checks for configurations that are valid but unlikely to be intended."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from driftwarden.core.errors import ConfigurationError
+from infra.config.models import DeploymentConfig
+
+_PLACEHOLDER: Final = re.compile(
+    # Account ids of the AWS documentation and the emulator, and the domains that RFC 2606 reserves.
+    r"\b(?:111122223333|444455556666|777788889999|123456789012|000000000000)\b"
+    r"|(?<=[@/.])example\.(?:com|net|org)(?![\w.-])",
+    re.IGNORECASE,
+)
+
+
+def reject_placeholders(config: DeploymentConfig) -> None:
+    """Raise ConfigurationError, with one line per setting, if example accounts or domains remain."""
+    errors = [
+        f"{key}: {match[0]} is a placeholder; replace it before deploying to AWS"
+        for key, text in _iter_strings(config.model_dump(exclude_defaults=True))
+        if (match := _PLACEHOLDER.search(text))
+    ]
+    if errors:
+        raise ConfigurationError("\n".join(errors))
+
+
+def iter_warnings(config: DeploymentConfig) -> Iterator[str]:
+    """Yield a warning for each way in which a problem could go unnoticed."""
+    defaults = config.defaults
+    if not defaults.alert_subscriptions:
+        yield "The alerts topic has no subscriber. Set alert_subscriptions in [defaults]."
+    for owner, subscribers in defaults.alert_owners.items():
+        if not subscribers:
+            yield f"The alerts of owner {owner} have no subscriber. Add one to alert_owners in [defaults]."
+    if config.stacks and defaults.alarms == "deployment" and defaults.metrics != "deployment":
+        yield 'alarms = "deployment" detects missed scans only with metrics = "deployment".'
+
+
+def _iter_strings(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
+    if isinstance(value, str):
+        yield ".".join(path), value
+    elif isinstance(value, dict | list):
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _iter_strings(item, (*path, str(key)))
