@@ -2,21 +2,12 @@
 
 from __future__ import annotations
 
-from importlib import resources
-
 from pydantic import Field, Json
 
 from driftwarden.core.model import StackId
 from driftwarden.scan.resource import UndeclaredMode
 from runtime.function import FunctionEnvironment
-
-
-def _read_settings_layer() -> str:
-    """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
-    try:
-        return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
-    except ModuleNotFoundError:
-        return "{}"
+from runtime.settings_layer import read_settings_layer
 
 
 class ChangeEventEnvironment(FunctionEnvironment):
@@ -32,7 +23,7 @@ class ChangeEventEnvironment(FunctionEnvironment):
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str = Field(alias="REPORTS_BUCKET_OWNER", pattern=r"^\d{12}$")
     watched: Json[dict[str, UndeclaredMode]] = Field(
-        alias="WATCHED_STACKS", default_factory=_read_settings_layer, validate_default=True
+        alias="WATCHED_STACKS", default_factory=read_settings_layer, validate_default=True
     )
     deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
-from pydantic import ValidationError
+from aws_lambda_powertools.utilities.data_classes import SQSEvent, SQSRecord
 
 from driftwarden.core.model import StackId
 from driftwarden.scan.change_events.matching import KnownPrincipals, ResourceWrite, match_writes
 from driftwarden.scan.change_events.queue import POSTPONED_KEY
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.resource import UndeclaredMode
+from runtime.function import logger
 from runtime.scan_event import ScanEvent, parse_role_account
+
+ChangeMessage: TypeAlias = ScanEvent | Mapping[str, Any]
+"""A postponed scan or a CloudTrail record."""
 
 MAX_WRITES_PER_SCAN: Final = 500
 """Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
@@ -48,19 +51,32 @@ class RescanRequest:
             }
 
 
-def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """Yield the parsed bodies of an SQS batch, skipping any that are not JSON objects."""
-    for message in event.get("Records", []):
+def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[ChangeMessage]:
+    """Yield the CloudTrail events and postponed scans in an SQS batch.
+
+    Other messages are logged by id and dropped. Bodies are never logged, because they can contain secrets.
+    """
+    for record in SQSEvent({"Records": [], **event}).records:
         try:
-            body = json.loads(message.get("body", ""))
-        except ValueError:
-            continue
-        if isinstance(body, dict):
+            body = _parse_body(record)
+        except (KeyError, TypeError, ValueError, RecursionError) as error:
+            logger.warning(
+                "Dropped an invalid SQS message: expected a CloudTrail event or a postponed scan",
+                extra={"messageId": record.get("messageId"), "error": type(error).__name__},
+            )
+        else:
             yield body
 
 
+def _parse_body(record: SQSRecord) -> ChangeMessage:
+    body = record.json_body
+    if POSTPONED_KEY in body:
+        return ScanEvent.model_validate(body[POSTPONED_KEY])
+    return {**body["detail"]}
+
+
 def build_rescan_requests(
-    messages: Iterable[Mapping[str, Any]],
+    messages: Iterable[ChangeMessage],
     stacks: Mapping[StackId, ResourceIndex],
     principals: KnownPrincipals,
     account: str,
@@ -68,25 +84,23 @@ def build_rescan_requests(
     """Group CloudTrail events and postponed scans by stack. `account` is the function's own account id."""
     requests: dict[StackId, RescanRequest] = {}
     for message in messages:
-        if POSTPONED_KEY in message:
-            _merge_postponed(message[POSTPONED_KEY], stacks, account, requests)
-            continue
-        record = message.get("detail")
-        if isinstance(record, Mapping):
-            for index, write in match_writes(record, stacks.values(), principals):
+        if isinstance(message, ScanEvent):
+            _merge_postponed(message, stacks, account, requests)
+        else:
+            for index, write in match_writes(message, stacks.values(), principals):
                 requests.setdefault(index.stack_id, RescanRequest()).add(write)
     return requests
 
 
 def _merge_postponed(
-    raw: Any, stacks: Mapping[StackId, ResourceIndex], account: str, requests: dict[StackId, RescanRequest]
+    event: ScanEvent,
+    stacks: Mapping[StackId, ResourceIndex],
+    account: str,
+    requests: dict[StackId, RescanRequest],
 ) -> None:
-    try:
-        event = ScanEvent.model_validate(raw)
-    except ValidationError:
-        return
     stack = StackId.from_ref(event.ref, parse_role_account(event.role_arn) or account)
     if stack not in stacks:
+        logger.warning("Dropped a postponed scan of %s, which is not watched or has no index", stack.name)
         return
     request = requests.setdefault(stack, RescanRequest())
     request.postponed = max(request.postponed, event.postponed)

@@ -6,7 +6,6 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import cached_property
-from importlib import resources
 from typing import Annotated, Any, TypeAlias, TypeVar
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, ValidationError
@@ -38,6 +37,7 @@ from runtime.function import (
     redactor,
     run_with_redaction,
 )
+from runtime.settings_layer import read_settings_layer
 
 E = TypeVar("E", bound=BaseModel)
 
@@ -116,14 +116,6 @@ class _StackOverrides(GateEvent):
     extra_actions: tuple[str, ...] = ()
 
 
-def _read_settings_layer() -> str:
-    """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
-    try:
-        return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
-    except ModuleNotFoundError:
-        return "{}"
-
-
 class GateEnvironment(FunctionEnvironment):
     """Environment variables of a gate function, and the services built from them.
 
@@ -147,7 +139,7 @@ class GateEnvironment(FunctionEnvironment):
     undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
     writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
     watched: Json[dict[str, _StackOverrides]] = Field(
-        alias="REVERTIBLE_STACKS", default_factory=_read_settings_layer, validate_default=True
+        alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
     )
 
     @cached_property

@@ -8,11 +8,10 @@ from typing import Final
 
 from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
-from driftwarden.scan.change_events.queue import POSTPONE_DELAY
+from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from runtime.scan_event import ScanEvent
 
-MAX_POSTPONEMENTS: Final = MAX_DEFERRAL // POSTPONE_DELAY
+MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
 """After this many postponements, the scan runs even during a deployment."""
 
 

@@ -134,7 +134,10 @@ class ScanRunner:
     def _postpone(self, event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str) -> None:
         retry_event = event.model_copy(update={"touched": writes, "postponed": event.postponed + 1})
         postpone_scan(
-            self._clients, queue, retry_event.model_dump(mode="json", by_alias=True, exclude_none=True)
+            self._clients,
+            queue,
+            retry_event.model_dump(mode="json", by_alias=True, exclude_none=True),
+            event.postponed,
         )
 
     def _schedule_rescan(self, raw: object, deferred_ids: Iterable[str]) -> None:

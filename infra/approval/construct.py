@@ -30,7 +30,7 @@ from infra.iam import approval as approval_iam
 from infra.iam.approval import GateArns
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import create_service_principal
-from infra.iam.scanner import READ_JUSTIFICATIONS, get_state_arns
+from infra.iam.scanner import READ_JUSTIFICATIONS, get_state_arns, get_state_bucket_name
 from infra.iam.self_protection import ProtectedResources, deny_own_resources
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
@@ -196,7 +196,12 @@ class ApprovalWorkflow(Construct):
             f"{watched.region}/{watched.name}": {
                 key: value
                 for key, value in (
-                    ("stateBucket", watched.state_bucket),
+                    (
+                        "stateBucket",
+                        get_state_bucket_name(watched, self._shared.defaults)
+                        if watched.role_arn
+                        else watched.state_bucket,
+                    ),
                     ("statePrefix", watched.state_prefix),
                     ("roleArn", getattr(watched, role)),
                     ("undeclared", watched.undeclared),

@@ -20,6 +20,7 @@ CORE_SERVICES: Final = frozenset(
         "cloudformation",
         "events",
         "lambda",
+        "organizations",
         "s3",
         "secretsmanager",
         "securityhub",

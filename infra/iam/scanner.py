@@ -209,7 +209,9 @@ def get_state_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[
 
 
 def get_state_bucket_name(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
-    """Return the stack's state bucket, falling back to the deployment's default and then to cdkd's."""
+    """Return the stack's state bucket, which is always in the stack's own account."""
+    if watched.role_arn:
+        return watched.state_bucket or f"cdkd-state-{get_stack_id(watched).account}"
     return watched.state_bucket or defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
 
 

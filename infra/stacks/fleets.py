@@ -365,7 +365,9 @@ def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, li
         sources += [(role, fleet.state_bucket) for role in fleet.role_arns] or [(None, fleet.state_bucket)]
     sources += [(stack.role_arn, stack.state_bucket) for stack in config.stacks]
     accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in sources}
-    buckets = {bucket or default or f"cdkd-state-{accounts[role]}" for role, bucket in sources}
+    buckets = {
+        bucket or (None if role else default) or f"cdkd-state-{accounts[role]}" for role, bucket in sources
+    }
     return {
         "watchedBuckets": sorted(buckets),
         "watchedAccounts": sorted({*accounts.values(), cdk.Aws.ACCOUNT_ID}),

@@ -202,6 +202,11 @@ class TestDuringADeploy:
         assert shop.scan("Orders")["postponed"] == 1
         assert shop.world.alerts() == []
 
+    def test_postponements_end_before_lambda_detects_a_loop(self, shop: ShopStack) -> None:
+        shop.lock()
+        attempts = 16 // 2  # Each attempt invokes the event function and the scanner.
+        assert any("exitStatus" in shop.scan("Orders", postponed=count) for count in range(attempts - 1))
+
     def test_postponements_are_limited(self, shop: ShopStack) -> None:
         shop.edit("Orders")
         shop.lock()

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from botocore.client import BaseClient
@@ -272,3 +273,16 @@ def test_scanner_accepts_generated_event(
     changes.send(make_write_event())
     ((_, scan),) = changes.started
     assert changes.world.invoke(scan)["exitStatus"] == 0
+
+
+@pytest.mark.parametrize(
+    "body", ["hunter2", ["hunter2"], {"detail": "hunter2"}, {"postponed": "hunter2"}, {}]
+)
+def test_invalid_message_is_logged_without_its_body(
+    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch, body: Any
+) -> None:
+    logger = Mock()
+    monkeypatch.setattr("process_change_events.requests.logger", logger)
+    assert changes.send(body)["scans"] == 0
+    logger.warning.assert_called_once()
+    assert "hunter2" not in str(logger.mock_calls)

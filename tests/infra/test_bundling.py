@@ -6,6 +6,7 @@ import ast
 import hashlib
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -17,6 +18,7 @@ import botocore
 import pytest
 from botocore.loaders import Loader
 from botocore.regions import EndpointResolver
+from botocore.session import Session
 
 from infra.assets.bundling import (
     FUNCTIONS_DIR,
@@ -165,18 +167,33 @@ def test_bundle_excludes_cli_dependencies(layer: Path) -> None:
     assert not packages & {"click", "rich", "pygments", "typer"}
 
 
-def test_bundle_includes_every_used_service() -> None:
-    services = {
-        call.args[0].value
+def list_named_services() -> set[str]:
+    """Return each service whose name is passed to a call that can create a client."""
+    names = {
+        argument.value
         for path in FUNCTIONS_DIR.rglob("*.py")
         for call in ast.walk(ast.parse(path.read_text()))
         if isinstance(call, ast.Call)
-        and isinstance(call.func, ast.Attribute)
-        and call.func.attr in ("retrying_client", "single_attempt_client", "client")
-        and call.args
-        and isinstance(call.args[0], ast.Constant)
-    } - {"identity", "read", "write"}
-    assert {"s3", "sns", "sts"} <= services <= list_required_services()
+        for argument in (
+            *(call.args if re.search("client|paginat|request", getattr(call.func, "attr", "")) else ()),
+            *(keyword.value for keyword in call.keywords if keyword.arg == "service"),
+        )
+        if isinstance(argument, ast.Constant) and isinstance(argument.value, str)
+    }
+    return names & set(Loader().list_available_services("service-2"))
+
+
+def test_every_client_can_be_created_from_the_bundle(layer: Path) -> None:
+    services = list_named_services()
+    assert {"organizations", "s3", "sts"} <= services
+    session = Session()
+    session.set_credentials("key", "secret")
+    data = str(layer / "botocore" / "data")
+    session.register_component(
+        "data_loader", Loader(extra_search_paths=[data], include_default_search_paths=False)
+    )
+    for service in sorted(services | list_required_services()):
+        assert session.create_client(service, region_name="us-east-1").meta.endpoint_url
 
 
 @pytest.mark.parametrize("service", ["ec2", "s3", "sqs", "dynamodb", "apigateway"])

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
 from driftwarden.core.model import Change
+from driftwarden.resources.schema.store import get_schema
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
@@ -45,6 +46,22 @@ _EVENT_SOURCES: Final = {
     "KinesisFirehose": "firehose",
     "StepFunctions": "states",
     "ApplicationAutoScaling": "application-autoscaling",
+    "AutoScalingPlans": "autoscaling-plans",
+    "BedrockAgentCore": "bedrock-agentcore",
+    "CustomerProfiles": "profile",
+    "DirectoryService": "ds",
+    "EMR": "elasticmapreduce",
+    "Elasticsearch": "es",
+    "EventSchemas": "schemas",
+    "InspectorV2": "inspector2",
+    "KinesisAnalyticsV2": "kinesisanalytics",
+    "Location": "geo",
+    "MSK": "kafka",
+    "MWAA": "airflow",
+    "Macie": "macie2",
+    "OpenSearchServerless": "aoss",
+    "OpenSearchService": "es",
+    "WAFRegional": "waf-regional",
 }
 _GLOBAL_SERVICES: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets"})
 _IDENTITY_LABELS: Final = {
@@ -92,7 +109,14 @@ class Attribution:
 def get_event_source(resource_type: str) -> str:
     """Return the CloudTrail `eventSource` of a resource type, such as `sqs.amazonaws.com`."""
     service = _get_service(resource_type)
-    return f"{_EVENT_SOURCES.get(service, service.lower())}.amazonaws.com"
+    return f"{_EVENT_SOURCES.get(service) or _hyphenate_service(resource_type)}.amazonaws.com"
+
+
+def _hyphenate_service(resource_type: str) -> str:
+    """Spell a type's service as its IAM actions do: `NetworkFirewall` becomes `network-firewall`."""
+    name, schema = _get_service(resource_type).lower(), get_schema(resource_type)
+    prefixes = (action.partition(":")[0] for action in (schema.read_actions if schema else ()))
+    return next((prefix for prefix in prefixes if prefix.replace("-", "") == name), name)
 
 
 def get_event_region(resource_type: str, region: str) -> str:

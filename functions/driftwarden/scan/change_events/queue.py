@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
@@ -12,19 +11,24 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 
-POSTPONE_DELAY: Final = timedelta(minutes=5)
-"""Must not exceed the maximum SQS delay of 15 minutes."""
+POSTPONE_MINUTES: Final = (5, 10, 15, 15, 15, 15)
+"""Delay of each successive postponement. SQS allows at most 15 minutes.
+
+Each attempt invokes two functions, and Lambda drops a chain of requests after about 16 invocations (Lambda
+Developer Guide, "Use Lambda recursive loop detection to prevent infinite loops").
+"""
 POSTPONED_KEY: Final = "postponed"
 """The message field that contains the postponed scan request."""
 
 
-def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
-    """Enqueue a scan request to run after `POSTPONE_DELAY`.
+def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any], attempt: int) -> None:
+    """Enqueue a scan request to run after a delay.
 
     Args:
         clients: Clients for the queue's account and region.
         queue: Name of the SQS queue.
         request: A serialized `ScanEvent`.
+        attempt: Number of earlier postponements; an index into `POSTPONE_MINUTES`.
 
     Raises:
         PublishError: sqs:GetQueueUrl or sqs:SendMessage failed.
@@ -34,7 +38,7 @@ def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any]) -> N
         sqs.send_message(
             QueueUrl=sqs.get_queue_url(QueueName=queue)["QueueUrl"],
             MessageBody=json.dumps({POSTPONED_KEY: dict(request)}),
-            DelaySeconds=int(POSTPONE_DELAY.total_seconds()),
+            DelaySeconds=60 * POSTPONE_MINUTES[attempt],
         )
     except AWS_ERRORS as error:
         raise PublishError(

@@ -9,6 +9,7 @@ from typing import Any, cast
 
 import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
+from botocore.session import get_session
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import (
@@ -21,6 +22,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
+from driftwarden.resources.registry import list_types
 from driftwarden.scan.attribution.attributor import MAX_RESOURCES, Attributor
 from driftwarden.scan.attribution.events import find_attribution, get_event_region, get_event_source
 from driftwarden.scan.attribution.lookup import MAX_CALLS, look_up_attribution
@@ -271,3 +273,14 @@ class TestAttributor:
         names = [f"R{number}" for number in range(40)]
         self.make_attributor(trail, *names).attribute(names, NOW, sleep=trail.sleeps.append)
         assert len(trail.requests) <= MAX_RESOURCES * MAX_CALLS <= 50
+
+
+def test_event_sources_match_the_service_models() -> None:
+    session = get_session()
+    for spec in list_types():
+        # Directory buckets use the S3 client but are logged as s3express.
+        if spec.has_reader and spec.service and "S3Express" not in spec.name:
+            model = session.get_service_model(spec.service)
+            names = {f"{name}.amazonaws.com" for name in (model.endpoint_prefix, model.signing_name)}
+            assert get_event_source(spec.name) in names, spec.name
+    assert get_event_source("AWS::NetworkFirewall::Firewall") == "network-firewall.amazonaws.com"
