@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from functools import cached_property
 from typing import Annotated, Any, TypeAlias, TypeVar
@@ -233,20 +233,7 @@ class GateEnvironment(FunctionEnvironment):
             writer_arn=self.writer_arn,
             extra_actions=overrides.extra_actions,
         )
-        return RevertibleStack(
-            ref=ref,
-            settings=settings,
-            redactor=redactor,
-            sibling_stacks=tuple(self._find_sibling_stacks(ref, overrides)),
-        )
-
-    def _find_sibling_stacks(self, ref: StackRef, overrides: _StackOverrides) -> Iterator[StackRef]:
-        source = (overrides.role_arn, overrides.state_bucket, overrides.state_prefix)
-        for key, other in self.watched.items():
-            region, _, name = key.partition("/")
-            other_source = (other.role_arn, other.state_bucket, other.state_prefix)
-            if region == ref.region and name != ref.name and other_source == source:
-                yield StackRef(name, region)
+        return RevertibleStack(ref=ref, settings=settings, redactor=redactor)
 
 
 StepHandler: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]

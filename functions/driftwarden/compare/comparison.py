@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
@@ -22,8 +23,22 @@ def compare(
 
     Returns:
         The drifted and undeclared values. Changes carry the original, unmasked values. A list that differs is
-        reported whole.
+        reported whole, except for the elements that other stacks declare.
     """
+    result = _compare_within_stack(record, baseline, live, context)
+    if not (result.changes or result.undeclared):
+        return result
+    # Imported lazily because most resources have no differences.
+    from driftwarden.compare.differ import ResourceDiffer
+    from driftwarden.compare.ownership import apply_ownership
+
+    differ = ResourceDiffer.from_record(record, baseline, context)
+    return apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
+
+
+def _compare_within_stack(
+    record: ResourceState, baseline: Mapping[str, Any], live: Mapping[str, Any], context: ComparisonContext
+) -> ComparisonResult:
     if baseline == live:
         return ComparisonResult()
     # Imported lazily because most resources have no differences.

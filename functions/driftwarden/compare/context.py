@@ -21,6 +21,8 @@ class ComparisonContext:
     stack: str = ""
     siblings: Mapping[str, ResourceState]
     other_stacks: OtherStacks = NO_OTHER_STACKS
+    ignore_undeclared: bool = False
+    """The caller discards undeclared values, so other stacks are not read for their sake."""
     by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

@@ -278,6 +278,7 @@ class Change:
         state: The expected value, which a revert writes.
         aws: The live value.
         ownership_unverified: Other stacks could not be checked, so one of them may declare the live value.
+        conflicting_stacks: Names the other stacks that declare the live value of an account-wide setting.
     """
 
     path: Path
@@ -285,6 +286,7 @@ class Change:
     aws: Any = ABSENT
     kind: ChangeKind = ChangeKind.PROPERTY
     ownership_unverified: bool = False
+    conflicting_stacks: str = ""
     severity: Severity | None = field(default=None, compare=False)
 
 

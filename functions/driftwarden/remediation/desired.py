@@ -1,6 +1,6 @@
 """Compute a resource's properties after a revert by merging drifted baseline values into the live ones.
 
-Equivalent values keep their live representation. Makes no AWS requests.
+Equivalent values keep their live representation. Reads no live resources.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings import remove_sibling_values
+from driftwarden.compare.siblings.other_stacks import list_shared_properties
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
@@ -101,6 +102,8 @@ def build_desired(
             desired.values.pop(key, None)
         else:
             desired.values[key] = value
+    for shared in list_shared_properties(merger.differ, paths):
+        desired.values = dict(shared.preserve(desired.values, live))
     desired.drifted = frozenset(
         key for key in keys if desired.values.get(key, ABSENT) != live.get(key, ABSENT)
     )

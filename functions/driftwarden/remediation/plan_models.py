@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import StrEnum
-from typing import Any, Self
+from typing import Any, Final, Self
 
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
@@ -16,6 +16,11 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import StoredModel
 from driftwarden.core.model import ABSENT, Change, Path, StackRef, StateOrigin
 from driftwarden.remediation.digest import compute_digest, strip_fingerprints
+
+UNVERIFIED_WARNING: Final = (
+    "ownership could not be checked, so another stack may declare it; it is changed only if you select its "
+    "path explicitly (LOGICAL_ID:PATH)"
+)
 
 
 class RefusalKind(StrEnum):
@@ -41,13 +46,29 @@ class RevertStatus(StrEnum):
     FAILED = "failed"
 
 
-class PlannedChange(StoredModel):
-    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
+class PlanItem(StoredModel):
+    """A change or removal that can be selected by its path."""
 
     path: str
+    _at: Path = PrivateAttr(default=())
+    _ownership_unverified: bool = PrivateAttr(default=False)
+
+    @property
+    def path_segments(self) -> Path:
+        """The structured path, which is unredacted for a removal. Empty in a plan loaded from storage."""
+        return self._at
+
+    @property
+    def ownership_unverified(self) -> bool:
+        """Whether the item must be selected explicitly. A stored plan states this in its warnings."""
+        return self._ownership_unverified
+
+
+class PlannedChange(PlanItem):
+    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
+
     from_: Any = Field(default=None, alias="from")
     to: Any = None
-    _at: Path = PrivateAttr(default=())
 
     @classmethod
     def from_change(cls, change: Change) -> Self:
@@ -56,12 +77,8 @@ class PlannedChange(StoredModel):
         present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
         entry = cls.model_validate({"path": format_path(change.path), **present})
         entry._at = change.path
+        entry._ownership_unverified = change.ownership_unverified
         return entry
-
-    @property
-    def path_segments(self) -> Path:
-        """The structured path. Empty in a plan loaded from storage."""
-        return self._at
 
     @property
     def live(self) -> Any:
@@ -122,7 +139,7 @@ class PlannedResource(_PlanEntry):
     live_digest: str
 
     def matches(self, before: Self) -> bool:
-        """Compare without warnings, because some depend on other stacks that execution does not load."""
+        """Compare without warnings, because some depend on other stacks that may have been deployed since."""
         return super().matches(before.model_copy(update={"warnings": self.warnings}))
 
 
@@ -135,15 +152,13 @@ class RefusedResource(_PlanEntry):
     left_alone: tuple[str, ...]
 
 
-class PlannedRemoval(StoredModel):
+class PlannedRemoval(PlanItem):
     """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`)."""
 
-    path: str
     from_: Any = Field(default=None, alias="from")
     how: str
     cannot: str
     warnings: tuple[str, ...]
-    _at: Path = PrivateAttr(default=())
 
     @classmethod
     def from_change(
@@ -156,16 +171,12 @@ class PlannedRemoval(StoredModel):
                 "from": to_json_value(redacted.aws),
                 "how": how,
                 "cannot": cannot,
-                "warnings": warnings,
+                "warnings": (UNVERIFIED_WARNING, *warnings) if redacted.ownership_unverified else warnings,
             }
         )
         entry._at = path_segments
+        entry._ownership_unverified = redacted.ownership_unverified
         return entry
-
-    @property
-    def path_segments(self) -> Path:
-        """The unredacted structured path. Empty in a plan loaded from storage."""
-        return self._at
 
 
 class RemovableResource(_PlanEntry):

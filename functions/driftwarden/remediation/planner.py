@@ -1,4 +1,4 @@
-"""Build a revert plan from a scan. Makes no AWS requests. All values in a plan are redacted."""
+"""Build a revert plan from a scan. Reads no live resources. All values in a plan are redacted."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from driftwarden.core.model import (
     Path,
     Properties,
     ResourceState,
-    StackState,
 )
 from driftwarden.remediation import preconditions
 from driftwarden.remediation.desired import DesiredProperties, build_desired, replace_masks_with_unknown
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.order import sort_by_dependency
 from driftwarden.remediation.plan_models import (
+    UNVERIFIED_WARNING,
     PlanContent,
     PlannedChange,
     PlannedResource,
@@ -35,7 +35,7 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.removal import plan_removal
 from driftwarden.remediation.scope import is_within, list_written_paths, mask_path, overlaps
-from driftwarden.remediation.shared_resources import add_shared_resource_warnings
+from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import ResolvedBaseline, mask_changes
@@ -55,13 +55,8 @@ class ResolvedStep:
     refusals: tuple[RefusedResource, ...] = ()
 
 
-def plan_stack(stack_scan: StackScanDetails, others: Iterable[StackState] = ()) -> PlanContent:
-    """Plan the revert of one stack.
-
-    Args:
-        stack_scan: The scan, including live properties.
-        others: Other stacks, used to warn about shared resources.
-    """
+def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
+    """Plan the revert of one stack."""
     scanner = stack_scan.scanner
     findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
     planned = [
@@ -84,7 +79,7 @@ def plan_stack(stack_scan: StackScanDetails, others: Iterable[StackState] = ()) 
         stack=scanner.state.ref.name,
         region=scanner.state.ref.region,
         state=StateObject.from_origin(scanner.state.origin),
-        resources=add_shared_resource_warnings(steps, scanner.state, others),
+        resources=steps,
         refused=_sort_by_logical_id([*_collect_refusals(planned), *unreadable]),
         removals=removals,
     ).set_order(
@@ -203,9 +198,15 @@ class _ResourcePlanner:
             preserved=self._redact_all(desired.preserved),
             left_alone=self._redact_all(desired.left_alone),
             kept=self._redact_all(map(format_path, [*desired.kept, *self.unrecorded])),
-            warnings=self._redact_all(preconditions.list_warnings(self.record, desired, self.live)),
+            warnings=self._redact_all(self._iter_warnings()),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
+
+    def _iter_warnings(self) -> Iterator[str]:
+        yield from preconditions.list_warnings(self.record, self.desired, self.live)
+        yield from list_conflict_warnings(self.record, self.desired, self.context)
+        for entry in self._redact_changes(c for c in self.changes if c.ownership_unverified):
+            yield f"{entry.path}: {UNVERIFIED_WARNING}"
 
     def _explain_empty_update(self) -> str:
         if self.desired.left_alone:

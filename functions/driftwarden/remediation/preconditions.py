@@ -12,6 +12,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.shared_resources import find_conflicts
 from driftwarden.remediation.update import list_write_operations
 from driftwarden.remediation.writes import find_unwritable_reason, get_written_properties
 from driftwarden.resources.registry import select_reader
@@ -30,6 +31,7 @@ def find_blockers(
     blockers = {
         **_find_not_updatable(record, desired),
         **_find_refused(record, desired, live, context),
+        **find_conflicts(record, desired, live, context),
         **_find_create_only(record, desired, live),
     }
     return {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}

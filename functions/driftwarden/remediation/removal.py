@@ -1,4 +1,4 @@
-"""Plan the removal of undeclared values. Makes no AWS requests.
+"""Plan the removal of undeclared values. Reads no live resources.
 
 A value that is missing from the baseline may still be needed, so removals are a separate part of the plan and
 require explicit approval.

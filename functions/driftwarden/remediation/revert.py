@@ -113,6 +113,7 @@ class Reverter:
             timeouts=self.timeouts,
             pause=_make_interruptible_sleep(stop),
             before_write=before_write,
+            refresh_other_stacks=lambda: self.store.get_other_stacks(state.ref, refresh=True),
             state_changed=state.origin.etag != plan.state.etag,
         )
 

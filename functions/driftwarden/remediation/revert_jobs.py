@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.core.model import (
@@ -11,6 +12,7 @@ from driftwarden.core.model import (
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.plan_models import (
     PlanContent,
+    PlanItem,
     PlannedResource,
     RemovableResource,
     RevertStatus,
@@ -81,3 +83,33 @@ def build_jobs(
         )
         for name in sorted(steps.keys() | selected_removals.keys())
     ]
+
+
+def exclude_unverified(job: RevertJob, scan_selector: ResourceSelector) -> tuple[RevertJob, list[str]]:
+    """Deselect the items of unknown ownership, unless the job or `scan_selector` names their exact path.
+
+    Returns:
+        The narrowed job, and the displayed paths of the deselected items.
+    """
+    name = job.logical_id
+    skipped: list[str] = []
+
+    def narrow(selector: ResourceSelector, items: Iterable[PlanItem]) -> ResourceSelector | None:
+        explicit = {*selector.paths.get(name, ()), *scan_selector.paths.get(name, ())}
+        selected = [item for item in items if selector.covers(name, item.path_segments)]
+        unsafe = [
+            item for item in selected if item.ownership_unverified and item.path_segments not in explicit
+        ]
+        if not unsafe:
+            return selector
+        skipped.extend(item.path for item in unsafe)
+        paths = tuple(item.path_segments for item in selected if item not in unsafe)
+        return ResourceSelector(paths={name: paths}) if paths else None
+
+    if job.step is not None:
+        only = narrow(job.only, job.step.changes)
+        job = replace(job, step=None) if only is None else replace(job, only=only)
+    if job.removal is not None and job.removal_selector is not None:
+        removals = narrow(job.removal_selector, job.removal.removable)
+        job = replace(job, removal=None if removals is None else job.removal, removal_selector=removals)
+    return job, skipped

@@ -20,6 +20,7 @@ from driftwarden.core.model import (
     DeletedResource,
     Finding,
     LiveResource,
+    OtherStacks,
     Outcome,
     Path,
     Properties,
@@ -28,13 +29,19 @@ from driftwarden.core.model import (
 )
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import (
+    UNVERIFIED_WARNING,
     RefusalKind,
     RefusedResource,
     RevertStatus,
 )
 from driftwarden.remediation.planner import ResolvedStep, plan_resource
 from driftwarden.remediation.removal import plan_removal
-from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertJob, RevertResult
+from driftwarden.remediation.revert_jobs import (
+    STATE_CHANGED_REASON,
+    RevertJob,
+    RevertResult,
+    exclude_unverified,
+)
 from driftwarden.remediation.scope import find_plan_mismatch, mask_path
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.verification import WriteVerifier
@@ -63,18 +70,29 @@ class RevertWorker:
     pause: Callable[[float], None]
     before_write: Callable[[str], None]
     state_changed: bool
+    refresh_other_stacks: Callable[[], OtherStacks]
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
         try:
             self.lock.check(self.scanner.state.ref)
-            return self._redact(self._revert_resource(job))
+            return self._redact(self._revert_owned(job))
         except DriftwardenError as error:
             return self._redact(job.build_result(RevertStatus.FAILED, str(error)))
         except Exception as error:
             fault = log_internal_error(log, f"reverting {job.logical_id} ({job.resource_type}) failed", error)
             reason = f"internal error ({fault}); check the resource before you retry"
             return job.build_result(RevertStatus.FAILED, reason)
+
+    def _revert_owned(self, job: RevertJob) -> RevertResult:
+        """Check ownership again, because the stack lock does not stop other stacks from deploying."""
+        job, skipped = exclude_unverified(job, self.settings.only)
+        withheld = {path: f"{path}: {UNVERIFIED_WARNING}" for path in skipped}
+        if job.step is None and job.removal is None:
+            return _add_withheld(job.build_result(RevertStatus.UNRESOLVABLE), withheld)
+        context = replace(self.scanner.context, other_stacks=self.refresh_other_stacks())
+        worker = replace(self, scanner=replace(self.scanner, context=context))
+        return _add_withheld(worker._revert_resource(job), withheld)
 
     def _revert_resource(self, job: RevertJob) -> RevertResult:
         record = self.scanner.state.records.get(job.logical_id)

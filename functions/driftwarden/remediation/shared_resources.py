@@ -1,52 +1,49 @@
-"""Warn about resources that several stacks manage, such as API Gateway account settings."""
+"""Conflicts over resources that several stacks declare, such as API Gateway account settings."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
-from driftwarden.compare.values import is_canonically_equal
-from driftwarden.core.model import ABSENT, ResourceState, StackState
-from driftwarden.remediation.plan_models import PlannedResource
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.ownership import declares_value, find_duplicate_declarations
+from driftwarden.core.model import ForeignResource, Properties, ResourceState
+from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.plan_models import RefusalKind
 
 
-def add_shared_resource_warnings(
-    steps: tuple[PlannedResource, ...], state: StackState, others: Iterable[StackState]
-) -> tuple[PlannedResource, ...]:
-    """Add a warning to each step for which another stack in the region has a different baseline."""
-    if not steps:
-        return steps
-    other_records: defaultdict[tuple[str, str], list[tuple[str, ResourceState]]] = defaultdict(list)
-    for other in others:
-        if other.ref != state.ref and other.ref.region == state.ref.region:
-            for record in other.records.values():
-                other_records[record.resource_type, record.physical_id].append((other.ref.name, record))
-    return tuple(
-        step.model_copy(
-            update={
-                "warnings": (
-                    *step.warnings,
-                    *_iter_warnings(step, state.records[step.logical_id], other_records),
-                )
-            }
+def find_conflicts(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, tuple[RefusalKind, str]]:
+    """Return a refusal for each top-level property whose live value another stack declares."""
+    differ = ResourceDiffer.from_record(record, live, context)
+    return {
+        name: (
+            RefusalKind.REFUSED,
+            f"conflict: stack {other.stack.name} declares the live value of {name} for the same resource "
+            f"({other.logical_id}); declare it in only one stack, or with the same value in both",
         )
-        for step in steps
-    )
+        for other, name in _iter_disagreements(differ, desired)
+        if declares_value(differ, other, name, live)
+    }
 
 
-def _iter_warnings(
-    step: PlannedResource,
-    record: ResourceState,
-    other_records: defaultdict[tuple[str, str], list[tuple[str, ResourceState]]],
-) -> Iterator[str]:
-    for name, other in other_records[record.resource_type, record.physical_id]:
-        differing = [key for key in step.properties if _baselines_differ(record, other, key)]
-        if differing:
-            yield (
-                f"stack {name} records another value of {', '.join(differing)} for the same resource "
-                f"({other.logical_id}): that stack drifts when this one is reverted"
-            )
+def list_conflict_warnings(
+    record: ResourceState, desired: DesiredProperties, context: ComparisonContext
+) -> list[str]:
+    """Return a warning for each value to write that another stack declares differently."""
+    differ = ResourceDiffer.from_record(record, desired.values, context)
+    return [
+        f"stack {other.stack.name} records another value of {name} for the same resource "
+        f"({other.logical_id}): that stack stays drifted after this revert"
+        for other, name in _iter_disagreements(differ, desired)
+    ]
 
 
-def _baselines_differ(record: ResourceState, other: ResourceState, name: str) -> bool:
-    return not is_canonically_equal(record.baseline.get(name, ABSENT), other.baseline.get(name, ABSENT))
+def _iter_disagreements(
+    differ: ResourceDiffer, desired: DesiredProperties
+) -> Iterator[tuple[ForeignResource, str]]:
+    for other in find_duplicate_declarations(differ):
+        for name in sorted(desired.drifted & other.properties.keys()):
+            if not declares_value(differ, other, name, desired.values):
+                yield other, name

@@ -24,6 +24,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.skipped import is_skipped, should_read
+from driftwarden.scan.ownership import add_ownership_notes
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.batch import plan_batch_requests
 from driftwarden.scan.read.context import ReadAccess, ReadContext
@@ -247,7 +248,9 @@ def _build_reports(
         for report in apply_rules(reports, settings.ignore, today, settings.rule_use)
     ]
     return [
-        classify_report(report, state.records, settings.ignore, today)
+        add_ownership_notes(
+            classify_report(report, state.records, settings.ignore, today), state.other_stacks
+        )
         for report, state in zip(filtered, states, strict=True)
     ]
 
@@ -300,6 +303,7 @@ def create_resource_scanner(
             stack=state.ref.name,
             siblings=state.records,
             other_stacks=state.other_stacks,
+            ignore_undeclared=settings.undeclared == "ignore",
         ),
         undeclared=settings.undeclared,
     )

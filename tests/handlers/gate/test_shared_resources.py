@@ -39,11 +39,9 @@ def test_same_value_gives_no_warning(shared: Any) -> None:
     assert get_conflict_warnings(shared) == []
 
 
-def test_stack_in_other_account_is_ignored(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    other_account = {"roleArn": "arn:aws:iam::444455556666:role/reader"}
-    watched = {"us-east-1/Shop": {}, "us-east-1/Shed": other_account}
-    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps(watched))
-    assert get_conflict_warnings(shared) == []
+def test_other_stack_need_not_be_watched(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {}}))
+    assert len(get_conflict_warnings(shared)) == 1
 
 
 def test_unreadable_sibling_state_does_not_block_plan(shared: Any) -> None:

@@ -413,7 +413,7 @@ def test_revert_reports_progress(run: CliRunner, monkeypatch: pytest.MonkeyPatch
     assert reported[-3:] == [("reverting Shop", number, 2) for number in range(3)]
 
 
-def test_warns_about_conflicting_state_in_other_stack(
+def test_does_not_revert_a_value_that_another_stack_declares(
     run: CliRunner, set_stdin: Callable[[str], None]
 ) -> None:
     url = create_drifted_stack()
@@ -421,8 +421,11 @@ def test_warns_about_conflicting_state_in_other_stack(
     put_state("Barn", {"Same": build_queue_state(url, VisibilityTimeout=60)})
     set_stdin("n\n")
     output = run("drift", "--all", "--revert").out
-    assert "! stack Shed records another value of VisibilityTimeout for the same resource (Mine)" in output
-    assert "stack Barn records another" not in output
+    assert (
+        "conflict: stack Shed declares the live value of VisibilityTimeout for the same resource (Mine)"
+        in output
+    )
+    assert "stack Barn declares" not in output
     assert get_visibility_timeout(url) == "77"
     run("drift", "Shop", "Shed", "--revert", "--yes", "--only", "Queue")
-    assert get_visibility_timeout(url) == "60", "the warning does not block the revert"
+    assert get_visibility_timeout(url) == "77"

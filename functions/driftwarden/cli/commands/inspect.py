@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.cli.commands.session import CommandSession
+from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import explain_differences, record_rule_matches
+from driftwarden.compare.ownership import explain_ownership
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
@@ -84,6 +86,8 @@ def print_rule_traces(
                 record.resource_type, result.resolved_baseline.values, result.live, changes, applied_rules
             )
         ]
+    differ = ResourceDiffer.from_record(record, result.resolved_baseline.values, scanner.context)
+    traces = list(explain_ownership(differ, result.live, traces))
     rows = [(trace, format_path(session.redactor.redact_path(trace.path))) for trace in traces]
     if session.out.json:
         session.out.print_json([trace.to_json(path) for trace, path in rows])

@@ -64,7 +64,7 @@ def remediate_stacks(
         )
     warn_unmatched_paths(session, settings.only, (stack.report for stack in scanned))
     _print_reports(session, loaded, scanned)
-    statuses = [_remediate_stack(session, stack, settings, options, states) for stack in scanned]
+    statuses = [_remediate_stack(session, stack, settings, options) for stack in scanned]
     if len(states) < len(loaded) or FAILED in statuses:
         return FAILED
     return max(statuses, default=SUCCESS)
@@ -88,7 +88,6 @@ def _remediate_stack(
     scanned: StackScanDetails,
     settings: ScanSettings,
     options: RemediationOptions,
-    states: Sequence[StackState],
 ) -> int:
     report = scanned.report
     has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
@@ -100,7 +99,7 @@ def _remediate_stack(
             raise StateUnreadable(format_unreadable_state(scanned.scanner.state))
         if options.direction == "accept":
             return _accept(session, scanned, options)
-        return _revert(session, plan_stack(scanned, states), scanned.report, settings, options)
+        return _revert(session, plan_stack(scanned), scanned.report, settings, options)
     except DriftwardenError as error:
         session.out.print_error(str(error))
         return FAILED

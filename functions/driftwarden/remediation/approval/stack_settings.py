@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
-from driftwarden.core.errors import StateError
-from driftwarden.core.model import Properties, ResourceState, StackRef, StackState
+from driftwarden.core.model import Properties, ResourceState, StackRef
 from driftwarden.remediation.approval.session_policy import ArnScope, build_sessions
 from driftwarden.remediation.permissions import list_cloud_control_read_types
 from driftwarden.remediation.plan_models import PlanContent
@@ -23,10 +20,6 @@ from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.store import StateStore
-
-log = logging.getLogger(__name__)
-
-_MAX_WORKERS: Final = 8
 
 # Must fit within Lambda's 15-minute timeout.
 _TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))
@@ -53,8 +46,6 @@ class RevertibleStack:
     ref: StackRef
     settings: StackRevertSettings
     redactor: Redactor
-    sibling_stacks: tuple[StackRef, ...] = ()
-    """Other stacks that allow reverts in the same region, account and state bucket."""
     timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
     def create_plan(self) -> PlanContent:
@@ -70,21 +61,7 @@ class RevertibleStack:
         (scan_result,) = scan_with_details(
             [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
         )
-        return plan_stack(scan_result, self._load_sibling_states(store))
-
-    def _load_sibling_states(self, store: StateStore) -> Iterator[StackState]:
-        """Load the states lazily, because only a plan with changes needs them."""
-
-        def try_load(ref: StackRef) -> StackState | None:
-            try:
-                return store.load(ref)
-            except StateError as error:
-                # These states only add warnings, so a failure must not block the plan.
-                log.warning("Failed to load the state of %s: %s", ref.name, error)
-                return None
-
-        with ThreadPoolExecutor(max_workers=_MAX_WORKERS) as pool:
-            yield from filter(None, pool.map(try_load, self.sibling_stacks))
+        return plan_stack(scan_result)
 
     def is_empty(self) -> bool:
         """Return whether the stack's state contains no resources."""

@@ -355,6 +355,7 @@ class ResourceType:
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
+        account_wide: Whether all resources of this type in a region manage the same setting.
     """
 
     name: str
@@ -372,6 +373,7 @@ class ResourceType:
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     writes: tuple[AnyWrite, ...] = ()
     retryable_codes: tuple[str, ...] = ()
+    account_wide: bool = False
 
     @property
     def has_reader(self) -> bool:

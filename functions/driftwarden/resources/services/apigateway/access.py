@@ -27,6 +27,7 @@ ACCOUNT = ResourceType(
         )
     },
     writes=(_ACCOUNT,),
+    account_wide=True,
 )
 
 _AUTHORIZER = build_patch_write("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"})

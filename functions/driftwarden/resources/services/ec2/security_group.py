@@ -230,7 +230,7 @@ def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
                 yield {
                     key: value
                     for key, value in other.properties.items()
-                    if key not in ("GroupId", "GroupName")
+                    if key not in ("GroupId", "GroupName", "Description")
                 }
 
     return find_rules

@@ -1,0 +1,125 @@
+"""Apply what other stacks declare to the result of a comparison."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.context import ComparisonResult
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.explain import RuleTrace
+from driftwarden.compare.siblings.other_stacks import group_by_stack, list_shared_properties
+from driftwarden.compare.siblings.owned import has_policy_resource
+from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.model import ABSENT, Change, ForeignResource, Properties, StackRef
+from driftwarden.resources.registry import get_declaration
+
+_TARGET_PROPERTIES: Final = frozenset({"Groups", "Roles", "Users"})
+"""An AWS::IAM::Policy's physical id is its name, which is unique only per principal."""
+
+
+def apply_ownership(
+    differ: ResourceDiffer,
+    live: Properties,
+    result: ComparisonResult,
+    compare_again: Callable[[Properties, Properties], ComparisonResult],
+) -> ComparisonResult:
+    """Remove what other stacks declare from `result`, and mark conflicts and failed checks.
+
+    Other stacks are read only if one of them could explain a change. `compare_again` compares a baseline with
+    live properties, regardless of other stacks.
+    """
+    if differ.context.ignore_undeclared:
+        result = replace(result, undeclared=())
+    baseline, own_live = differ.baseline, live
+    for shared in list_shared_properties(differ, (c.path for c in (*result.changes, *result.undeclared))):
+        baseline, own_live = shared.exclude(baseline, own_live)
+    if baseline is not differ.baseline or own_live is not live:
+        result = compare_again(baseline, own_live)
+    undeclared = [change for change in result.undeclared if not _list_policy_owners(differ, change.aws)]
+    return replace(
+        result,
+        changes=tuple(_annotate(differ, change, own_live, undeclared=False) for change in result.changes),
+        undeclared=tuple(_annotate(differ, change, own_live, undeclared=True) for change in undeclared),
+    )
+
+
+def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResource]:
+    """Yield the entries of other stacks that describe the same AWS resource or account-wide setting."""
+    record = differ.record
+    # Some physical ids, such as a stage name, are unique only within a parent that is set at creation.
+    scope = _TARGET_PROPERTIES | {path[0] for path in differ.root.rules.create_only if len(path) == 1}
+    for other in differ.context.other_stacks.of_type(record.resource_type):
+        names = scope & record.properties.keys() & other.properties.keys()
+        if _is_account_wide(differ) or (
+            other.physical_id == record.physical_id
+            and all(record.properties[name] == other.properties[name] for name in names)
+        ):
+            yield other
+
+
+def declares_value(differ: ResourceDiffer, other: ForeignResource, name: str, values: Properties) -> bool:
+    """Return whether `other` declares the value that the top-level property `name` has in `values`."""
+    return name in other.properties and differ.matches_template(
+        differ.root.get_child(name), other.properties[name], values.get(name, ABSENT)
+    )
+
+
+def explain_ownership(
+    differ: ResourceDiffer, live: Properties, traces: Iterable[RuleTrace]
+) -> Iterator[RuleTrace]:
+    """Name the other stacks that declare the live value, or a part of it, in each trace."""
+    for trace in traces:
+        name = str(trace.path[0])
+        owners = [
+            ref for shared in list_shared_properties(differ, [trace.path]) for ref in shared.list_owners(live)
+        ]
+        if name not in differ.record.properties:
+            owners += _list_policy_owners(differ, live.get(name))
+        if owners and trace.accepted:
+            rule = f"Declared by stack {_format_stacks(owners)}."
+            yield RuleTrace(path=trace.path, accepted=True, rule=rule, source_file="compare/ownership.py")
+        elif owners:
+            yield replace(
+                trace, rule=f"{trace.rule} What stack {_format_stacks(owners)} declares is excluded."
+            )
+        elif conflict := _describe_conflict(differ, name, live):
+            yield replace(trace, rule=f"{trace.rule} Stack {conflict} declares the live value.")
+        else:
+            yield trace
+
+
+def _annotate(differ: ResourceDiffer, change: Change, live: Properties, *, undeclared: bool) -> Change:
+    if conflict := _describe_conflict(differ, str(change.path[0]), live):
+        return replace(change, conflicting_stacks=conflict)
+    if _is_account_wide(differ) or (undeclared and is_policy(try_parse_json(change.aws))):
+        return replace(change, ownership_unverified=bool(differ.context.other_stacks.describe_failure()))
+    shared = list_shared_properties(differ, [change.path])
+    return replace(change, ownership_unverified=any(s.is_unverified(differ.baseline, live) for s in shared))
+
+
+def _describe_conflict(differ: ResourceDiffer, name: str, live: Properties) -> str:
+    others = find_duplicate_declarations(differ) if _is_account_wide(differ) else ()
+    return _format_stacks(other.stack for other in others if declares_value(differ, other, name, live))
+
+
+def _is_account_wide(differ: ResourceDiffer) -> bool:
+    """Cloud Control identifies most account-wide settings by the account id."""
+    spec = get_declaration(differ.record.resource_type)
+    return bool(spec and spec.account_wide) or differ.record.physical_id == differ.context.account_id
+
+
+def _list_policy_owners(differ: ResourceDiffer, value: Any) -> list[StackRef]:
+    if not is_policy(try_parse_json(value)):
+        return []
+    name = differ.record.resource_type
+    types = (f"{name}Policy", f"{name}InlinePolicy", f"{name.rpartition('::')[0]}::ResourcePolicy")
+    stacks = group_by_stack(differ.context, types)
+    return [ref for ref, stack in stacks.items() if has_policy_resource(differ.record, stack)]
+
+
+def _format_stacks(refs: Iterable[StackRef]) -> str:
+    return ", ".join(map(format_stack_name, sorted(set(refs))))

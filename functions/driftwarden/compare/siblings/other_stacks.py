@@ -1,0 +1,155 @@
+"""Recognize the parts of a resource that other stacks declare, such as an ingress rule or inline policy.
+
+The `owned_by` finders that recognize a stack's own siblings are applied to each of the other stacks.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property, reduce
+from typing import Any, Final
+
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.siblings.owned import remove_sibling_values
+from driftwarden.compare.template import mark_unknown_values
+from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Path, Properties, ResourceState, StackRef
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+
+_SECRET_MARKERS: Final = ("***", "{{resolve:")
+
+
+def group_by_stack(
+    context: ComparisonContext, type_names: Iterable[str]
+) -> dict[StackRef, ComparisonContext]:
+    """Return a context for each other stack that has resources of these types, with only those resources."""
+    records: defaultdict[StackRef, dict[str, ResourceState]] = defaultdict(dict)
+    for resource in context.other_stacks.of_type(*type_names):
+        records[resource.stack][resource.logical_id] = resource
+    return {
+        ref: replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
+        for ref, siblings in records.items()
+    }
+
+
+def list_shared_properties(differ: ResourceDiffer, paths: Iterable[Path]) -> list[SharedProperty]:
+    """Return the properties at, above or below `paths` that another stack could add to."""
+    paths = list(paths)
+    candidates = (
+        SharedProperty(differ, reduce(PropertyContext.get_child, pattern, differ.root))
+        for pattern in differ.root.rules.owned_by
+        if any(path[: len(pattern)] == pattern[: len(path)] for path in paths)
+    )
+    return [shared for shared in candidates if shared.owner_types]
+
+
+@dataclass(slots=True)
+class _TypeRecorder:
+    """An empty stack that records which types a finder requests."""
+
+    requested: list[str] = field(default_factory=list)
+
+    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+        self.requested.extend(type_names)
+        return iter(())
+
+
+class SharedProperty:
+    """One property of a resource that other stacks can add to. Methods take all of its properties."""
+
+    def __init__(self, differ: ResourceDiffer, prop: PropertyContext) -> None:
+        self.prop = prop
+        self._differ = differ
+        self._declared = mark_unknown_values(self._get(differ.record.properties))
+        recorder = _TypeRecorder()
+        self._unconditional_count = len(self._find_declarations(recorder))
+        self.owner_types = recorder.requested
+
+    @cached_property
+    def _stacks(self) -> dict[StackRef, ComparisonContext]:
+        return {
+            ref: stack
+            for ref, stack in group_by_stack(self._differ.context, self.owner_types).items()
+            if len(self._find_declarations(stack)) > self._unconditional_count
+        }
+
+    def list_owners(self, live: Properties) -> list[StackRef]:
+        """Return the other stacks that declare a part of the live value."""
+        value = self._get(live)
+        return [
+            ref for ref, stack in self._stacks.items() if self._strip(value, self._declared, [stack]) != value
+        ]
+
+    def exclude(self, baseline: Properties, live: Properties) -> tuple[Properties, Properties]:
+        """Return both sides without what other stacks declare. A deploy may have captured it too."""
+        state, aws = self._get(baseline), self._get(live)
+        stacks = self._stacks.values()
+        if not (isinstance(state, list) or isinstance(aws, list)):
+            return baseline, self._set(live, self._strip(aws, state, stacks))
+        return (
+            self._set(baseline, self._strip(state, self._declared, stacks)),
+            self._set(live, self._strip(aws, self._declared, stacks)),
+        )
+
+    def preserve(self, desired: Properties, live: Properties) -> Properties:
+        """Return `desired` with everything that other stacks declare exactly as it is in `live`."""
+        wanted, aws = self._get(desired), self._get(live)
+        if wanted == aws or not self._stacks:
+            return desired
+        if not (isinstance(wanted, list) or isinstance(aws, list)):
+            return self._set(desired, aws) if self.list_owners(live) else desired
+        wanted, aws, stacks = list_or_empty(wanted), list_or_empty(aws), self._stacks.values()
+        own_live = self._strip(aws, self._declared, stacks)
+        foreign = [item for item in aws if item not in own_live]
+        # If both stacks declare an element under one name, writing ours would overwrite theirs.
+        own = self._strip(wanted, own_live if foreign else self._declared, stacks)
+        merged = [*own, *foreign]
+        if merged == wanted:
+            return desired
+        is_unchanged = len(merged) == len(aws) and all(item in aws for item in merged)
+        return self._set(desired, self._get(live) if is_unchanged else merged)
+
+    def is_unverified(self, baseline: Properties, live: Properties) -> bool:
+        """Return whether there is an addition that an unreadable stack or masked declaration may explain."""
+        state, aws = self._get(baseline), self._get(live)
+        own = self._strip(aws, self._declared, [self._differ.context])
+        if isinstance(own, list):
+            known = [*list_or_empty(state), *list_or_empty(self._declared)]
+            matches = self._differ.matches_template
+            if all(any(matches(self.prop.element, entry, item) for entry in known) for item in own):
+                return False
+        elif own in (ABSENT, state) or self._differ.is_unset(self.prop, own):
+            return False
+        declarations = repr([self._find_declarations(stack) for stack in self._stacks.values()])
+        is_masked = any(marker in declarations for marker in _SECRET_MARKERS)
+        return is_masked or bool(self._differ.context.other_stacks.describe_failure())
+
+    def _find_declarations(self, stack: SiblingLookup) -> list[Any]:
+        return list(self.prop.rules.owned_by[self.prop.pattern](self._differ.record, stack))
+
+    def _strip(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
+        """Remove what `stacks` declare, except list elements in `own`. Other values are replaced by `own`."""
+        differ, own = self._differ, list_or_empty(own) if isinstance(value, list) else own
+        for stack in stacks if value is not ABSENT else ():
+            value = remove_sibling_values(
+                differ.record, stack, self.prop, own, value, differ.matches_template
+            )
+        return value
+
+    def _get(self, value: Any) -> Any:
+        for key in self.prop.pattern:
+            value = value.get(key, ABSENT) if isinstance(value, Mapping) else ABSENT
+        return value
+
+    def _set(self, properties: Properties, value: Any) -> Properties:
+        is_unchanged = self._get(properties) == value
+        return properties if is_unchanged else _replace_at(properties, self.prop.pattern, value)
+
+
+def _replace_at(parent: Any, path: tuple[str, ...], value: Any) -> dict[str, Any]:
+    fields = dict(parent) if isinstance(parent, Mapping) else {}
+    fields[path[0]] = _replace_at(fields.get(path[0]), path[1:], value) if path[1:] else value
+    return {key: item for key, item in fields.items() if item is not ABSENT}
