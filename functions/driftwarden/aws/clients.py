@@ -157,10 +157,18 @@ class Clients:
     @cached_property
     def account_id(self) -> str:
         """The caller's account id. Raises ConfigurationError if sts:GetCallerIdentity fails."""
+        return self._get_identity("Account")
+
+    @cached_property
+    def caller_arn(self) -> str:
+        """The caller's ARN. Raises like `account_id`."""
+        return self._get_identity("Arn")
+
+    def _get_identity(self, field: str) -> str:
         from botocore.exceptions import BotoCoreError, ClientError
 
         try:
-            return str(self._get_client("identity", "sts", self.region).get_caller_identity()["Account"])
+            return str(self._get_client("identity", "sts", self.region).get_caller_identity()[field])
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
             raise ConfigurationError(
                 f"sts:GetCallerIdentity failed ({type(error).__name__}: {error}). "

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Literal, TypeAlias
 
 Path: TypeAlias = tuple[str | int, ...]
 """A property path, as map keys and list indexes."""
 
 Properties: TypeAlias = Mapping[str, Any]
+
+AcceptanceTarget: TypeAlias = Literal["state", "snapshot", "addition"]
 
 
 class Marker(Enum):
@@ -69,11 +71,20 @@ class StackId:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Acceptance:
-    """A record that a person accepted the live value at `path`. `accepted_at` is ISO 8601, UTC."""
+    """A record that a person accepted the live value at `path`.
+
+    Attributes:
+        accepted_by: ARN of the caller.
+        accepted_at: ISO 8601, UTC.
+        value: The value expected from then on, without secrets. ABSENT for an accepted removal.
+        target: What the value is compared as: a property in the state, a snapshot value or an added child.
+    """
 
     path: Path
     accepted_by: str
     accepted_at: str
+    value: Any = ABSENT
+    target: AcceptanceTarget = "state"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,7 +182,8 @@ class StackState:
     """One stack's cdkd state.
 
     `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
-    a secret reference without a region ambiguous.
+    a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
+    not be loaded.
     """
 
     ref: StackRef
@@ -183,6 +195,7 @@ class StackState:
     foreign_regions: frozenset[str] = frozenset()
     other_stacks: OtherStacks = field(default=NO_OTHER_STACKS, compare=False, repr=False)
     warnings: tuple[str, ...] = ()
+    acceptances_error: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,13 +5,25 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any
 
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, Change, Finding, Outcome, StackRef, StateOrigin
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import (
+    ABSENT,
+    Acceptance,
+    AcceptanceTarget,
+    Change,
+    Finding,
+    Outcome,
+    StackRef,
+    StateOrigin,
+)
+from driftwarden.core.property_paths import replace_value
 from driftwarden.remediation.revert import format_unreadable_state
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
@@ -20,15 +32,20 @@ from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.state_policy import check_state_write
 from driftwarden.state import LockOperation, StateStore
+from driftwarden.state.schema import read_document
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateEdit:
-    """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key."""
+    """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key.
+
+    Every edit is recorded as an acceptance. Only the "state" target also changes `state.json`.
+    """
 
     path: tuple[str, ...]
     redacted: Change
     value: Any = field(repr=False)
+    target: AcceptanceTarget = "state"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +82,7 @@ class AcceptPlan:
     origin: StateOrigin
     acceptances: tuple[ResourceAcceptance, ...]
     deleted: tuple[Finding, ...]
+    accepted_by: str
 
     @property
     def edit_count(self) -> int:
@@ -85,11 +103,12 @@ def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
         origin=stack_scan.scanner.state.origin,
         acceptances=tuple(sorted(acceptances, key=lambda resource: resource.logical_id)),
         deleted=tuple(f for f in stack_scan.report.findings if f.outcome is Outcome.DELETED),
+        accepted_by=stack_scan.scanner.access.clients.caller_arn,
     )
 
 
 def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrigin:
-    """Write the planned values to the state while holding the stack lock.
+    """Write the planned values to the state and record them as accepted, while holding the stack lock.
 
     Args:
         store: State store of the stack.
@@ -118,14 +137,30 @@ def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrig
                 f"{', '.join(changed)} of stack {plan.ref.name} changed in AWS since the scan; nothing was "
                 "written. Run the command again."
             )
-        document = copy.deepcopy(dict(loaded.document))
-        for acceptance in plan.acceptances:
-            row = document["resources"][acceptance.logical_id]
-            observed = isinstance(row.get("observedProperties"), dict)
-            properties = row["observedProperties"] if observed else row["properties"]
-            for edit in acceptance.edits:
-                _apply_edit(properties, edit)
-        return store.save(loaded, document, lock=lock, redactor=redactor)
+        document = _apply_edits(loaded.document, plan)
+        origin = loaded.state.origin
+        if document != loaded.document:
+            origin = store.save(loaded, document, lock=lock, redactor=redactor)
+        # If this write fails, the values remain findings and can be accepted again.
+        store.add_acceptances(read_document(document, plan.ref, origin), _build_acceptances(plan), lock=lock)
+        return origin
+
+
+def _build_acceptances(plan: AcceptPlan) -> dict[str, list[Acceptance]]:
+    now = format_timestamp(datetime.now(UTC))
+    return {
+        resource.logical_id: [
+            Acceptance(
+                path=edit.path,
+                value=edit.value,
+                target=edit.target,
+                accepted_by=plan.accepted_by,
+                accepted_at=now,
+            )
+            for edit in resource.edits
+        ]
+        for resource in plan.acceptances
+    }
 
 
 def _plan_acceptance(
@@ -218,11 +253,13 @@ def _find_refusal_reason(baseline: ResolvedBaseline, change: Change, resource: R
     return ""
 
 
-def _apply_edit(properties: dict[str, Any], edit: StateEdit) -> None:
-    *parents, last = edit.path
-    for step in parents:
-        properties = properties[step]
-    if edit.value is ABSENT:
-        properties.pop(last, None)
-    else:
-        properties[last] = to_json_value(edit.value)
+def _apply_edits(original: Mapping[str, Any], plan: AcceptPlan) -> dict[str, Any]:
+    document = copy.deepcopy(dict(original))
+    for resource in plan.acceptances:
+        row = document["resources"][resource.logical_id]
+        name = "observedProperties" if isinstance(row.get("observedProperties"), dict) else "properties"
+        for edit in resource.edits:
+            if edit.target == "state":
+                value = ABSENT if edit.value is ABSENT else to_json_value(edit.value)
+                row[name] = replace_value(row[name], edit.path, value)
+    return document

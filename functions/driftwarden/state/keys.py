@@ -27,6 +27,10 @@ class StateKeys:
     def build_lock_key(self, ref: StackRef) -> str:
         return f"{self.build_stack_prefix(ref.name)}{ref.region}/lock.json"
 
+    def build_acceptances_key(self, ref: StackRef) -> str:
+        """Return the key of the values that were accepted for a stack."""
+        return f"{self.root}_driftwarden/acceptances/{ref.name}/{ref.region}.json"
+
     @property
     def ignore_rules(self) -> str:
         """The key of Driftwarden's ignore rules file."""

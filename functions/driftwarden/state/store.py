@@ -22,8 +22,9 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
 from driftwarden.core.ignore_rules import FileRule, parse_rules
-from driftwarden.core.model import OtherStacks, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Acceptance, OtherStacks, StackRef, StackState, StateOrigin
 from driftwarden.secrets import Redactor
+from driftwarden.state.acceptances import attach_acceptances, save_acceptances
 from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.state.lock import LockOperation, StackLock, read_lock
@@ -163,6 +164,7 @@ class StateStore:
         stored, document = self._fetch(ref)
         state = read_document(document, ref, self._build_origin(stored))
         state = replace(state, other_stacks=self.get_other_stacks(ref))
+        state = attach_acceptances(self.bucket, self._keys.build_acceptances_key(ref), state)
         return StateDocument(
             document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])
         )
@@ -221,6 +223,13 @@ class StateStore:
                 "Run the command again to work on the new state."
             ) from error
         return StateOrigin(bucket=self.bucket.name, key=key, etag=written.etag, version_id=written.version_id)
+
+    def add_acceptances(
+        self, state: StackState, added: Mapping[str, Sequence[Acceptance]], *, lock: StackLock
+    ) -> None:
+        """Record acceptances by logical id. Their values must contain no secrets. Raises like `save`."""
+        lock.check(state.ref)
+        save_acceptances(self.bucket, self._keys.build_acceptances_key(state.ref), state, added)
 
     def _migrate(self, state: StackState, key: str, body: bytes) -> ObjectVersion:
         legacy = self.bucket.get(state.origin.key)

@@ -353,6 +353,8 @@ class ResourceType:
         camel_case_api: Whether request and response fields start with a lower-case letter.
         properties: Declarations by property name or dotted path, sorted.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
+        derived_from: For an undeclared property, the properties whose deployment also changes it.
+        implied: Defaults that count as declared, because cdkd can capture them before they take effect.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
         account_wide: Whether all resources of this type in a region manage the same setting.
@@ -371,6 +373,8 @@ class ResourceType:
     camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
+    derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    implied: Mapping[str, Any] = field(default_factory=dict)
     writes: tuple[AnyWrite, ...] = ()
     retryable_codes: tuple[str, ...] = ()
     account_wide: bool = False
