@@ -72,6 +72,13 @@ def list_write_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
     return tuple(sorted(actions))
 
 
+def list_removal_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted IAM actions that remove policies and child resources added to these types."""
+    return tuple(
+        sorted({action for spec in _iter_child_specs(resource_types) for action in _get_write_actions(spec)})
+    )
+
+
 def list_cloud_control_read_types(resource_types: Iterable[str]) -> tuple[str, ...]:
     """Return the sorted types that only Cloud Control can read."""
     return tuple(

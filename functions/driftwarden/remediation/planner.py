@@ -11,7 +11,9 @@ from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
+    ABSENT,
     Change,
+    ChangeKind,
     Finding,
     NotComparedCause,
     Outcome,
@@ -155,8 +157,14 @@ class _ResourcePlanner:
 
     def plan(self) -> ResolvedStep | RefusedResource | None:
         desired, refused = self.desired, self.refused
-        if not self.changes and {change.path for change in self.finding.changes} <= self.undeclared_paths:
-            return None  # Undeclared values are planned as removals.
+        reported = {change.path for change in self.finding.changes if change.kind is not ChangeKind.ADDITION}
+        if not self.changes and reported <= self.undeclared_paths:
+            if any(change.aws is ABSENT for change in self.finding.changes):
+                return self._refuse(
+                    RefusalKind.LEFT_ALONE,
+                    "an accepted addition was deleted; create it again or accept the deletion",
+                )
+            return None  # Undeclared values and additions are planned as removals.
         if not desired.drifted and not refused:
             return self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())
         if not desired.drifted:

@@ -20,6 +20,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Change, Finding, Outcome, Path, Properties, ResourceState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.child_removal import list_additions, plan_child_removal
 from driftwarden.remediation.desired import DesiredProperties, build_desired
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.plan_models import PlannedRemoval, RemovableResource
@@ -29,6 +30,7 @@ from driftwarden.remediation.update import is_unset, list_write_operations
 from driftwarden.resources.registry import select_reader
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.resources.spec.types import Prop, TagWrite, Write
+from driftwarden.scan.additions import Addition
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.mask import get_nested_value
@@ -52,10 +54,12 @@ class ResolvedRemoval:
     edits: Mapping[Path, _RemovalEdit] = field(repr=False)
 
     def select_paths(self, selector: ResourceSelector) -> tuple[Path, ...]:
-        """Return the removable paths that `selector` covers."""
+        """Return the removable property paths that `selector` covers."""
         name = self.removal.logical_id
         return tuple(
-            item.path_segments for item in self.removal.removable if selector.covers(name, item.path_segments)
+            item.path_segments
+            for item in self.removal.removable
+            if item.path_segments in self.edits and selector.covers(name, item.path_segments)
         )
 
     def apply(self, desired: DesiredProperties, paths: Iterable[Path]) -> DesiredProperties:
@@ -77,7 +81,9 @@ def plan_removal(
     if baseline is None or live is None or not comparable or scanner.undeclared == "ignore":
         return None
     try:
-        return _RemovalPlanner(record, baseline, live, scanner, finding).plan()
+        return _RemovalPlanner(record, baseline, live, scanner, finding).plan(
+            list_additions(scan_result, finding)
+        )
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
         log_internal_error(
@@ -148,9 +154,10 @@ class _RemovalPlanner:
         self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
         self.comparison = compare(record, baseline.values, live, self.context)
 
-    def plan(self) -> ResolvedRemoval | None:
+    def plan(self, additions: Iterable[Addition]) -> ResolvedRemoval | None:
         changes = [change for change in self._iter_undeclared() if not self._is_ignored(change.path)]
-        if not changes:
+        children = [addition for addition in additions if addition.change.aws is not ABSENT]
+        if not changes and not children:
             return None
         redactor = self.baseline.redactor
         edits: dict[Path, _RemovalEdit] = {}
@@ -159,6 +166,7 @@ class _RemovalPlanner:
         for change, safe in zip(changes, redacted, strict=True):
             edits[change.path], item = self._plan_item(change, safe)
             items.append(item)
+        items += (plan_child_removal(child, redactor.redact_change(child.change)) for child in children)
         removal = RemovableResource(
             logical_id=self.record.logical_id,
             type=self.record.resource_type,

@@ -18,6 +18,7 @@ from driftwarden.core.model import (
     StackState,
 )
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.child_removal import RemovalClientFactory
 from driftwarden.remediation.order import find_dependencies, run_in_dependency_order
 from driftwarden.remediation.plan_models import (
     PlanContent,
@@ -45,6 +46,8 @@ class Reverter:
     timeouts: RevertTimeouts = field(default_factory=RevertTimeouts)
     get_write_clients: Callable[[ResourceState, Properties], Clients] | None = None
     """Returns clients scoped to one resource, given its state and live properties. Default: `clients`."""
+    get_removal_clients: RemovalClientFactory | None = None
+    """Returns clients scoped to the removal of one child. Default: `clients`."""
 
     def revert(
         self,
@@ -109,6 +112,7 @@ class Reverter:
             settings=self.settings,
             clients=self.clients,
             get_write_clients=self.get_write_clients,
+            get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
             lock=lock,
             timeouts=self.timeouts,
             pause=_make_interruptible_sleep(stop),

@@ -27,6 +27,7 @@ from driftwarden.core.model import (
     ReadResult,
     ResourceState,
 )
+from driftwarden.remediation.child_removal import ChildRemover, RemovalClientFactory, select_removals
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import (
     UNVERIFIED_WARNING,
@@ -47,6 +48,7 @@ from driftwarden.remediation.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.verification import WriteVerifier
 from driftwarden.remediation.writes import apply_update
 from driftwarden.resources.spec.responses import ResourceDeletedError
+from driftwarden.scan.additions import Addition
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, filter_finding
@@ -65,6 +67,7 @@ class RevertWorker:
     settings: ScanSettings
     clients: Clients
     get_write_clients: Callable[[ResourceState, Properties], Clients] | None
+    get_removal_clients: RemovalClientFactory
     lock: StackLock
     timeouts: RevertTimeouts
     pause: Callable[[float], None]
@@ -127,10 +130,12 @@ class RevertWorker:
         desired, removed = self._apply_removals(job, scanned, finding, desired)
         if isinstance(desired, RevertResult):
             return desired
-        if not desired.drifted and self.state_changed:
-            return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
+        children = select_removals(job, scanned, finding)
+        if not desired.drifted and children:
+            self.before_write(job.logical_id)
+            return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
         if not desired.drifted:
-            return job.build_result(RevertStatus.REVERTED, "it already matches the state; nothing was sent")
+            return self._build_unchanged_result(job)
         approved = {
             entry.path_segments for entry in entries if job.only.covers(job.logical_id, entry.path_segments)
         }
@@ -139,7 +144,25 @@ class RevertWorker:
             return job.build_result(
                 RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy"
             )
-        return self._write(job, scanned, desired, removed)
+        return self._remove_children(scanned, children, self._write(job, scanned, desired, removed))
+
+    def _build_unchanged_result(self, job: RevertJob) -> RevertResult:
+        if self.state_changed:
+            return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
+        return job.build_result(RevertStatus.REVERTED, "it already matches the state; nothing was sent")
+
+    def _remove_children(
+        self, scanned: ResourceScanResult, children: list[Addition], result: RevertResult
+    ) -> RevertResult:
+        if scanned.children is None:
+            return result
+        remover = ChildRemover(
+            read=scanned.children.read,
+            get_clients=self.get_removal_clients,
+            timeouts=self.timeouts,
+            pause=self.pause,
+        )
+        return remover.remove_all(children, result)
 
     def _resolve_step(
         self, job: RevertJob, scanned: ResourceScanResult, finding: Finding
@@ -165,6 +188,8 @@ class RevertWorker:
         """Return `desired` without the approved undeclared values, and their paths."""
         if job.removal is None or job.removal_selector is None:
             return desired, frozenset()
+        if any(item.path_segments[:1] in finding.uncompared_paths for item in job.removal.removable):
+            return job.build_result(RevertStatus.FAILED, finding.reason), frozenset()
         resolved = plan_removal(scanned, self.scanner, finding)
         if resolved is None:
             return desired, frozenset()

@@ -290,7 +290,11 @@ def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
 
 
 def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
-    """Return the response, or raise if it reports a partial failure in `FailedEntryCount`."""
+    """Return the response, or raise if it reports a partial failure."""
+    if response.get("Unsuccessful"):
+        raise UpdateFailed(
+            f"{operation} failed: {response['Unsuccessful'][0].get('Error')}", operation=operation
+        )
     if response.get("FailedEntryCount"):
         first: Mapping[str, Any] = next(iter(response.get("FailedEntries", ())), {})
         detail = " ".join(text for text in first.values() if isinstance(text, str))

@@ -19,12 +19,14 @@ from driftwarden.core.model import (
     Change,
     ChangeKind,
     Finding,
+    ForeignResource,
     NotComparedCause,
     Outcome,
     Path,
     Severity,
 )
 from driftwarden.resources.spec.children import Child, ChildCollection
+from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 
@@ -58,6 +60,7 @@ class AdditionScan:
     Attributes:
         additions: What was found, in the order of the parent's collections.
         failures: Why a collection could not be compared, by its name.
+        foreign: The children that other stacks declare, with their owners.
     """
 
     def __init__(
@@ -66,6 +69,7 @@ class AdditionScan:
         self.read = read
         self.additions: list[Addition] = []
         self.failures: dict[str, str] = {}
+        self.foreign: list[tuple[Path, ForeignResource]] = []
         self._baseline = baseline
         self._context = context
 
@@ -107,18 +111,28 @@ class AdditionScan:
         )
 
     def _compare(self, collection: ChildCollection) -> list[Addition]:
-        listed = self.read.list_children(collection)
-        children = [
-            c for c in listed if not (collection.is_implicit and collection.is_implicit(c, self.read))
-        ]
-        owners = find_declarations(collection, children, self.read.record, self._context) if children else []
-        children = [child for child, owner in zip(children, owners, strict=True) if owner is None]
+        children = self._exclude_declared(collection, self.read.list_children(collection), self._context)
+        children = self._exclude_declared(collection, children, self._context.other_stacks)
         if len(children) > MAX_ADDITIONS:
-            return [self._summarize(collection, children)]
-        return [
-            self._build_addition(collection, path, child)
-            for path, child in self._assign_paths(collection, children)
-        ]
+            found = [self._summarize(collection, children)]
+        else:
+            found = [
+                self._build_addition(collection, *entry) for entry in self._assign_paths(collection, children)
+            ]
+        if found and self._context.other_stacks.describe_failure():
+            return [replace(item, change=replace(item.change, ownership_unverified=True)) for item in found]
+        return found
+
+    def _exclude_declared(
+        self, collection: ChildCollection, children: list[Child], resources: SiblingLookup
+    ) -> list[Child]:
+        if not children:
+            return []  # Looking up other stacks reads the state bucket.
+        owners = find_declarations(collection, children, self.read.record, resources)
+        for child, owner in zip(children, owners, strict=True):
+            if isinstance(owner, ForeignResource):
+                self.foreign.extend((path, owner) for path, _ in self._assign_paths(collection, [child]))
+        return [child for child, owner in zip(children, owners, strict=True) if owner is None]
 
     def _assign_paths(
         self, collection: ChildCollection, children: Sequence[Child]

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import orjson
 
+from driftwarden.core.credential_ids import CREDENTIAL_ID_TYPES, hash_credential_id
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ForeignResource, ResourceState, StackRef, StateOrigin
@@ -86,7 +87,9 @@ def _summarize(record: ResourceState) -> dict[str, Any]:
     }
     return {
         "logical_id": record.logical_id,
-        "physical_id": redactor.redact_text(record.physical_id),
+        "physical_id": hash_credential_id(record.physical_id)
+        if record.resource_type in CREDENTIAL_ID_TYPES
+        else redactor.redact_text(record.physical_id),
         "properties": redactor.redact(masked),
         "attributes": redactor.redact(attributes),
     }

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import json
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -78,6 +79,21 @@ class RevertibleStack:
             settings=self._build_scan_settings(store),
             timeouts=self.timeouts,
             get_write_clients=self._create_scoped_client_factory(clients.account_id),
+            get_removal_clients=self._create_removal_clients,
+        )
+
+    def _create_removal_clients(
+        self, parent: ResourceState, actions: Sequence[str], arns: Sequence[str]
+    ) -> Clients:
+        role = self.settings.role_arn or self.settings.writer_arn
+        if role is None:
+            return self._get_clients()
+        statement = {"Effect": "Allow", "Action": actions, "Resource": arns}
+        return Clients(
+            region=self.ref.region,
+            role_arn=role,
+            session_policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}),
+            session_name=build_session_name("revert", self.ref.name, parent.logical_id),
         )
 
     def _create_scoped_client_factory(

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import hashlib
-import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from driftwarden.core.credential_ids import hash_credential_id
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
@@ -72,19 +71,14 @@ def _list_resolvers(read: ChildRead) -> Iterator[Child]:
             yield from read.fetch(_LIST_RESOLVERS, typeName=item["name"])
 
 
-def _hash_api_key(key_id: str) -> str:
-    """Identify an API key without revealing it: its id is the credential."""
-    return hashlib.sha256(re.split(r"[|/]", key_id)[-1].encode()).hexdigest()[:12]
-
-
 _API_CHILDREN = (
     ChildCollection(
         name="ApiKeys",
         calls=(list_call("ListApiKeys", {"apiId": "{name}"}, "apiKeys"),),
-        identity=lambda key: _hash_api_key(key["id"]),
+        identity=lambda key: hash_credential_id(key["id"]),
         omit=("id", "deletes"),
         declared_by=(
-            DeclaredBy("AWS::AppSync::ApiKey", keys=lambda record: [_hash_api_key(record.physical_id)]),
+            DeclaredBy("AWS::AppSync::ApiKey", keys=lambda record: [hash_credential_id(record.physical_id)]),
         ),
         created_by="CreateApiKey",
         level=SeverityLevel.HIGH,

@@ -99,10 +99,13 @@ class ChildReadContext(ReadContext):
         return ChildReadContext(self._parent_type, self, self.responses["live"])
 
     def list_children(self, collection: ChildCollection) -> list[Child]:
-        """Return all live children in a collection. Raises ReadError if a request fails."""
-        return list(
+        """Return the live children that are not implicit. Raises ReadError if a request fails."""
+        listed = (
             collection.list_children(self) if collection.list_children else self.fetch(collection.calls[0])
         )
+        return [
+            child for child in listed if not (collection.is_implicit and collection.is_implicit(child, self))
+        ]
 
     def fetch(self, call: Call, **params: Any) -> Any:
         """Send a call at most once. See `ChildRead.fetch`."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from driftwarden.core.credential_ids import hash_credential_id
 from driftwarden.core.model import SeverityLevel
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, Removal, list_call
 from driftwarden.resources.spec.types import Call, Write
@@ -26,7 +27,13 @@ USER_CHILDREN = (
         list_children=lambda read: [key for key in read.fetch(_LIST_KEYS) if key["Status"] == "Active"],
         # Reports mask whole key ids.
         identity=lambda key: key["AccessKeyId"][-8:],
-        declared_by=(DeclaredBy("AWS::IAM::AccessKey", child_key="AccessKeyId"),),
+        declared_by=(
+            DeclaredBy(
+                "AWS::IAM::AccessKey",
+                keys=lambda record: [hash_credential_id(record.physical_id)],
+                child_key=lambda key: hash_credential_id(key["AccessKeyId"]),
+            ),
+        ),
         created_by="CreateAccessKey",
         level=SeverityLevel.HIGH,
         effect="An added access key gives long-term access as this user",

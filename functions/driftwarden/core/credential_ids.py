@@ -1,0 +1,16 @@
+"""Digests for matching resources whose physical id is a credential, or a part of one."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from typing import Final
+
+CREDENTIAL_ID_TYPES: Final = frozenset({"AWS::AppSync::ApiKey", "AWS::IAM::AccessKey"})
+_PREFIX: Final = "sha256-"
+
+
+def hash_credential_id(physical_id: str) -> str:
+    """Return a digest of the key at the end of a physical id or ARN. A digest is returned unchanged."""
+    key = re.split(r"[|/]", physical_id)[-1]
+    return key if key.startswith(_PREFIX) else _PREFIX + hashlib.sha256(key.encode()).hexdigest()[:16]
