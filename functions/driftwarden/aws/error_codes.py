@@ -46,6 +46,7 @@ THROTTLING_CODES: Final = frozenset(
 
 UNKNOWN_OPERATION_CODES: Final = (
     "InvalidAction",
+    "InvalidInput: Unknown Route53 endpoint",
     "InvalidOperationException: Unknown action",
     "UnknownOperation",
     "UnknownOperationException",

@@ -13,6 +13,7 @@ from typing import Any, Final
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import find_declarations
 from driftwarden.core.errors import ReadError, log_internal_error
+from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import (
     ABSENT,
@@ -60,7 +61,6 @@ class AdditionScan:
     Attributes:
         additions: What was found, in the order of the parent's collections.
         failures: Why a collection could not be compared, by its name.
-        foreign: The children that other stacks declare, with their owners.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class AdditionScan:
         self.read = read
         self.additions: list[Addition] = []
         self.failures: dict[str, str] = {}
-        self.foreign: list[tuple[Path, ForeignResource]] = []
+        self._foreign: list[tuple[Path, ForeignResource]] = []
         self._baseline = baseline
         self._context = context
 
@@ -110,6 +110,18 @@ class AdditionScan:
             appeared=(*finding.appeared, *(change for change in found if change not in drift)),
         )
 
+    def explain(self) -> Iterator[tuple[Path, bool, str]]:
+        """Yield (path, is expected, reason) for each child that this stack does not declare."""
+        for path, owner in self._foreign:
+            yield path, True, f"Declared by {owner.logical_id} of stack {format_stack_name(owner.stack)}."
+        for change in (addition.change for addition in self.additions):
+            scope = (
+                "This stack does not declare it, and others could not be checked."
+                if change.ownership_unverified
+                else "No stack declares it."
+            )
+            yield change.path, False, scope if change.state is ABSENT else "It changed after it was accepted."
+
     def _compare(self, collection: ChildCollection) -> list[Addition]:
         children = self._exclude_declared(collection, self.read.list_children(collection), self._context)
         children = self._exclude_declared(collection, children, self._context.other_stacks)
@@ -131,7 +143,7 @@ class AdditionScan:
         owners = find_declarations(collection, children, self.read.record, resources)
         for child, owner in zip(children, owners, strict=True):
             if isinstance(owner, ForeignResource):
-                self.foreign.extend((path, owner) for path, _ in self._assign_paths(collection, [child]))
+                self._foreign.extend((path, owner) for path, _ in self._assign_paths(collection, [child]))
         return [child for child, owner in zip(children, owners, strict=True) if owner is None]
 
     def _assign_paths(

@@ -147,7 +147,8 @@ class ResourceScanner:
         listings = self.account_listings if batched else None
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
         children = AdditionScan(read, result.resolved_baseline, self.context)
-        children.run(parent_type.children)
+        reported = {change.path[0] for change in (*result.finding.changes, *result.finding.appeared)}
+        children.run([item for item in parent_type.children if item.unless_reported not in reported])
         finding = children.apply(result.finding, as_drift=self.undeclared == "drift")
         return replace(result, finding=finding, children=children)
 

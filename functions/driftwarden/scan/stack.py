@@ -109,7 +109,7 @@ def scan_stacks(
         results = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
         _collect_secrets(states, resolver)
         found = [_apply_snapshot(compare_snapshot, *pair) for pair in zip(scanners, results, strict=True)]
-    return _redact_reports(_build_reports(states, found, settings), states, resolver)
+    return _redact_reports(_build_reports(states, found, settings, clients), states, resolver)
 
 
 def _apply_snapshot(
@@ -143,7 +143,9 @@ def scan_with_details(
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings)
     found = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
-    classified = _build_reports(states, [[result.finding for result in stack] for stack in found], settings)
+    classified = _build_reports(
+        states, [[result.finding for result in stack] for stack in found], settings, clients
+    )
     reports = _redact_reports(classified, states, resolver)
     return [
         StackScanDetails(
@@ -161,7 +163,7 @@ def scan_single_resource(
     """Return a redacted report on one resource, classified as in a full scan."""
     resolver = LiveResolver(clients, redactor)
     finding = create_resource_scanner(state, clients, resolver, RateLimiter(), settings).detect_drift(record)
-    (report,) = _build_reports([replace(state, unreadable=())], [[finding]], settings)
+    (report,) = _build_reports([replace(state, unreadable=())], [[finding]], settings, clients)
     selected = tuple(candidate for candidate in report.findings if candidate.logical_id == record.logical_id)
     (redacted,) = _redact_reports([replace(report, findings=selected, warnings=())], [state], resolver)
     return redacted
@@ -235,7 +237,10 @@ def _create_batch_jobs(
 
 
 def _build_reports(
-    states: Sequence[StackState], found: Sequence[Sequence[Finding]], settings: ScanSettings
+    states: Sequence[StackState],
+    found: Sequence[Sequence[Finding]],
+    settings: ScanSettings,
+    clients: Clients | None = None,
 ) -> list[StackReport]:
     """Build one report per state, apply ignore rules and classify severity."""
     reports = [
@@ -249,7 +254,10 @@ def _build_reports(
     ]
     return [
         add_ownership_notes(
-            classify_report(report, state.records, settings.ignore, today), state.other_stacks
+            classify_report(
+                report, state.records, settings.ignore, today, clients.account_id if clients else ""
+            ),
+            state.other_stacks,
         )
         for report, state in zip(filtered, states, strict=True)
     ]

@@ -6,7 +6,7 @@ from typing import Any
 
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.explain import explain_differences, record_rule_matches
+from driftwarden.compare.explain import RuleTrace, explain_differences, record_rule_matches
 from driftwarden.compare.ownership import explain_ownership
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
 from driftwarden.core.formatting.paths import format_path
@@ -88,6 +88,10 @@ def print_rule_traces(
         ]
     differ = ResourceDiffer.from_record(record, result.resolved_baseline.values, scanner.context)
     traces = list(explain_ownership(differ, result.live, traces))
+    traces += (
+        RuleTrace(path=path, accepted=expected, rule=reason, source_file="scan/additions.py")
+        for path, expected, reason in (result.children.explain() if result.children else ())
+    )
     rows = [(trace, format_path(session.redactor.redact_path(trace.path))) for trace in traces]
     if session.out.json:
         session.out.print_json([trace.to_json(path) for trace, path in rows])

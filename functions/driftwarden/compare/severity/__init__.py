@@ -13,7 +13,11 @@ __all__ = ["classify_report"]
 
 
 def classify_report(
-    report: StackReport, records: Mapping[str, ResourceState], overrides: Sequence[FileRule], today: date
+    report: StackReport,
+    records: Mapping[str, ResourceState],
+    overrides: Sequence[FileRule],
+    today: date,
+    account: str = "",
 ) -> StackReport:
     """Return a copy of the report with severities assigned.
 
@@ -22,6 +26,7 @@ def classify_report(
         records: The stack's resources by logical id.
         overrides: Entries of the user's rules file. Its severity rules override the built-in ones.
         today: The date used to check whether an override has expired.
+        account: The stack's account id, used to recognize cross-account access.
     """
     if all(
         finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.appeared
@@ -33,5 +38,5 @@ def classify_report(
     from driftwarden.compare.severity.overrides import apply_overrides
 
     return apply_overrides(
-        replace(report, findings=classify_findings(report.findings, records)), overrides, today
+        replace(report, findings=classify_findings(report.findings, records, account)), overrides, today
     )

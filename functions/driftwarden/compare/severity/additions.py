@@ -15,7 +15,7 @@ from driftwarden.compare.severity.policies import (
     is_public,
     iter_conditions,
 )
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, Change, Severity, SeverityLevel
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.responses import get_path
 
@@ -35,7 +35,7 @@ def classify_addition(collection: ChildCollection, child: Child, account: str) -
             return min(
                 classify_policies(policy_type, (), ABSENT, child) or (), key=lambda rated: rated.level.rank
             )
-        is_shared = allows_other_account(child, account)
+        is_shared = _allows_other_account(child, account)
     elif collection.is_public and collection.is_public(child):
         reason = f"{collection.effect}, open to the internet"
         return Severity(level=SeverityLevel.CRITICAL, reason=reason, rule="ADD-PUBLIC")
@@ -50,7 +50,13 @@ def classify_addition(collection: ChildCollection, child: Child, account: str) -
     )
 
 
-def allows_other_account(policy: Any, account: str) -> bool:
+def is_shared_by_added_policy(change: Change, account: str) -> bool:
+    """Return whether a property that held no policy now holds one that allows another account."""
+    added = [] if extract_statements(change.state) else extract_statements(change.aws)
+    return _allows_other_account([statement for statement in added if "Principal" in statement], account)
+
+
+def _allows_other_account(policy: Any, account: str) -> bool:
     """Return whether a resource policy allows another account, directly or through a condition."""
     for statement in filter(is_allow, extract_statements(policy)):
         principals = get_principals_by_kind(statement, "AWS")

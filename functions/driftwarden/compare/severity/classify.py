@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import cache, lru_cache
 from typing import Any, Final
 
+from driftwarden.compare.severity.additions import CROSS_ACCOUNT, is_shared_by_added_policy
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import classify_managed_policies, classify_policies
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change
@@ -51,11 +52,13 @@ _TAG_STRUCTURE_KEYS: Final = frozenset({"Tags", "*", "Key", "Value"})
 
 
 def classify_findings(
-    findings: Iterable[Finding], records: Mapping[str, ResourceState]
+    findings: Iterable[Finding], records: Mapping[str, ResourceState], account: str = ""
 ) -> tuple[Finding, ...]:
     """Return the findings with built-in severities. `records` are the stack's resources by logical id."""
     tags = _collect_access_tags(records.values())
-    return tuple(_classify_finding(finding, records.get(finding.logical_id), tags) for finding in findings)
+    return tuple(
+        _classify_finding(finding, records.get(finding.logical_id), tags, account) for finding in findings
+    )
 
 
 def classify_change(
@@ -64,6 +67,7 @@ def classify_change(
     *,
     declared: Properties | None = None,
     access_tags: frozenset[str] = frozenset(),
+    account: str = "",
 ) -> Severity:
     """Return the highest severity among the parts of a change.
 
@@ -72,12 +76,15 @@ def classify_change(
         resource_type: CloudFormation type name.
         declared: The resource's baseline, needed for standalone security group rules.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
+        account: The resource's account id, if known.
     """
     if change.kind is ChangeKind.ADDITION and change.severity:
         return change.severity  # The scan rated the child before it was redacted.
     severities = _classify_access_change(change, resource_type, declared or {})
     if severities is None:
         severities = [_classify_leaf(leaf, resource_type, access_tags) for leaf in split_change(change)]
+    if account and is_shared_by_added_policy(change, account):
+        severities = [*severities, CROSS_ACCOUNT]
     worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
     return replace(worst, controls=filter_controls(worst.controls, resource_type))
 
@@ -88,14 +95,18 @@ def get_max_level(resource_type: str) -> SeverityLevel:
     return min((rule.level for rule in get_severity_rules(resource_type)), key=lambda level: level.rank)
 
 
-def _classify_finding(finding: Finding, record: ResourceState | None, tags: frozenset[str]) -> Finding:
+def _classify_finding(
+    finding: Finding, record: ResourceState | None, tags: frozenset[str], account: str
+) -> Finding:
     declared = record.baseline if record else {}
 
     def classify_all(changes: Iterable[Change]) -> tuple[Change, ...]:
         return tuple(
             replace(
                 change,
-                severity=classify_change(change, finding.resource_type, declared=declared, access_tags=tags),
+                severity=classify_change(
+                    change, finding.resource_type, declared=declared, access_tags=tags, account=account
+                ),
             )
             for change in changes
         )

@@ -57,11 +57,11 @@ def match_resource_id(kind: str, name: str) -> Callable[[ResourceState, str], bo
 
 
 def _is_declared_action(action: Child, read: ChildRead) -> bool:
-    """Return whether the `ScheduledActions` property declares the action or already reports it."""
-    known = list_or_empty(read.properties.get("ScheduledActions"))
-    if "ScheduledActions" in read.record.baseline:
-        captured = list_or_empty(read.record.baseline["ScheduledActions"])
-        known = [*known, *(item for item in read.get("live.ScheduledActions", []) if item not in captured)]
+    known = [
+        item
+        for source in (read.properties, read.record.baseline)
+        for item in list_or_empty(source.get("ScheduledActions"))
+    ]
     return any(item.get("ScheduledActionName") == action["ScheduledActionName"] for item in known)
 
 
@@ -95,6 +95,7 @@ _TARGET_CHILDREN = (
         identity="ScheduledActionName",
         omit=("CreationTime",),
         is_implicit=_is_declared_action,
+        unless_reported="ScheduledActions",
         created_by="PutScheduledAction",
         effect="An added schedule changes the target's capacity",
         removal=Removal(

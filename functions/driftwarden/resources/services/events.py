@@ -8,7 +8,16 @@ from typing import Any
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.resources.spec.batch import BatchRead
-from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+    parse_policy,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     Converter,
@@ -207,8 +216,43 @@ _REMOVE_PERMISSION = Write(
 )
 _EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
 
+_GET_BUS_POLICY = Call(
+    "DescribeEventBus",
+    {"Name": "{id}"},
+    result_path="Policy",
+    cached_path="main.Policy",
+    when=lambda read: (
+        bool(read.get("live.Policy", None))
+        and not (read.properties.get("Policy") or read.record.baseline.get("Policy"))
+    ),
+)
+
+
+def _list_statements(read: ChildRead) -> list[Child]:
+    return [
+        statement for policy in parse_policy(read.fetch(_GET_BUS_POLICY)) for statement in policy["Statement"]
+    ]
+
+
 _LIST_RULE_TARGETS = list_call("ListTargetsByRule", {"EventBusName": "{id}"}, "Targets")
 _EVENT_BUS_CHILDREN = (
+    # Each AWS::Events::EventBusPolicy owns only one statement of the bus's policy.
+    ChildCollection(
+        name="PolicyStatements",
+        calls=(_GET_BUS_POLICY,),
+        list_children=_list_statements,
+        identity="Sid",
+        declared_by=(DeclaredBy("AWS::Events::EventBusPolicy", "EventBusName", "StatementId"),),
+        unless_reported="Policy",
+        created_by="PutPermission",
+        level=SeverityLevel.HIGH,
+        effect="An added statement changes who can use the bus",
+        removal=Removal(
+            Write("RemovePermission", {"EventBusName": "{id}", "StatementId": "{child.Sid}"}),
+            ("*",),
+            "the statement no longer applies",
+        ),
+    ),
     ChildCollection(
         name="Rules",
         calls=(list_call("ListRules", {"EventBusName": "{id}"}, "Rules"), _LIST_RULE_TARGETS),

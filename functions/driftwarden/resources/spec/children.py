@@ -110,6 +110,8 @@ class ChildCollection:
         omit: Fields left out of the reported definition because they change by themselves or are credentials.
         declared_by: The resource types that declare such a child.
         is_implicit: Whether AWS or the parent's own properties created the child.
+        unless_reported: A property of the parent that also holds these children. The collection is skipped
+            while that property has a finding.
         created_by: The operation that adds a child. It identifies CloudTrail events and the calls of CDK's
             `AwsCustomResource`.
         level: The severity of an addition that gives neither public nor cross-account access.
@@ -128,6 +130,7 @@ class ChildCollection:
     omit: tuple[str, ...] = ()
     declared_by: tuple[DeclaredBy, ...] = ()
     is_implicit: Callable[[Child, ChildRead], bool] | None = None
+    unless_reported: str = ""
     created_by: str
     level: SeverityLevel = SeverityLevel.MEDIUM
     effect: str
