@@ -83,6 +83,7 @@ def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
         "region": member.region,
         "roleArn": member.role_arn,
         "statePrefix": member.state_prefix,
+        "nested": False,
         "undeclared": event.undeclared,
         "shardResources": event.shard_resources,
         **({"stateBucket": member.state_bucket} if member.state_bucket else {}),

@@ -61,6 +61,12 @@ def _explain_empty_plan(content: PlanContent, stack: RevertibleStack) -> dict[st
         more = len(content.refused) - len(reasons)
         explanation = "; ".join([*reasons, f"and {more} more"] if more else reasons)
         return {"outcome": "nothingRevertible", "why": f"None of the drift can be reverted: {explanation}"}
+    if nested := stack.list_drifted_nested_stacks():
+        explanation = (
+            f"Stack {content.stack} has no drift, but {len(nested)} of its nested stacks may. A plan covers "
+            f"one stack, so request a revert of each: {', '.join(nested[:_MAX_LISTED])}."
+        )
+        return {"outcome": "nothingRevertible", "why": explanation}
     if stack.is_empty():
         explanation = (
             f"The state of stack {content.stack} in {content.region} records no resource, so nothing was "

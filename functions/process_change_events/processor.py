@@ -6,6 +6,7 @@ import json
 import time
 from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any, Final
 
 from pydantic import ValidationError
@@ -45,6 +46,14 @@ class ChangeEventProcessor:
         messages = list(parse_message_bodies(event))
         watched = self._environment.stacks
         stacks = self._load_indexes(watched) if messages else {}
+        # Sorted so that the nearest watched ancestor's setting wins.
+        nested = {
+            replace(parent, name=name): watched[parent]
+            for parent in sorted(stacks)
+            for name in stacks[parent].nested
+        }
+        stacks |= self._load_indexes(nested.keys() - watched.keys())
+        watched = nested | watched
         principals = KnownPrincipals(
             deployers=self._environment.deployers, revert_roles=frozenset(self._environment.own_roles)
         )

@@ -10,7 +10,7 @@ from typing import Any, Final, Literal, Self, TypeAlias
 from aws_lambda_powertools.logging import Logger
 from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 
 from driftwarden.aws.clients import close_default_connections
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
@@ -100,6 +100,7 @@ class ScannerEnvironment(FunctionEnvironment):
     state_prefix: str | None = Field(alias="STATE_PREFIX", default=None)
     role_arn: str | None = Field(alias="ROLE_ARN", default=None)
     memory_key: str | None = Field(alias="MEMORY_KEY", default=None)
+    excluded_nested_stacks: Json[list[str]] = Field(alias="EXCLUDED_NESTED_STACKS", default=[])
     attribution: bool = Field(alias="ATTRIBUTION", default=False)
     changes_queue: str | None = Field(alias="CHANGES_QUEUE", default=None)
     security_hub: bool = Field(alias="SECURITY_HUB", default=False)

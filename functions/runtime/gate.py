@@ -214,12 +214,13 @@ class GateEnvironment(FunctionEnvironment):
         return decision
 
     def get_revertible_stack(self, ref: StackRef) -> RevertibleStack:
-        """Return the stack with its effective settings.
+        """Return the stack with its own settings, or those of its nearest listed ancestor.
 
         Raises:
             GateError: Reverts are not enabled for the stack.
         """
-        overrides = self.watched.get(f"{ref.region}/{ref.name}")
+        keys = (f"{ref.region}/{name}" for name in ref.lineage if "/" not in ref.name)
+        overrides = next((self.watched[key] for key in keys if key in self.watched), None)
         if overrides is None:
             raise GateError(
                 f"Stack {ref.name} in {ref.region} does not allow reverts here. Set revert = true for it in "

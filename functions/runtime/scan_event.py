@@ -57,6 +57,7 @@ class ScanEvent(BaseModel):
         owner: Owner to use if the stack has no owner tag.
         owner_tag: Key of the tag that names the stack's owner.
         digest: Suppress the alert because the caller publishes a digest.
+        nested: Also scan nested stacks. Fleets disable this, because they discover them as members.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
         shard_resources: Maximum resources per invocation. Larger stacks are split into shards.
@@ -75,6 +76,7 @@ class ScanEvent(BaseModel):
     owner_tag: str | None = Field(default=None, max_length=128)
     connections: IntegrationSettings | None = None
     digest: bool = False
+    nested: bool = True
     scheduled_time: str | None = None
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)

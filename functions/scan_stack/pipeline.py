@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import StackReport, StackState
+from driftwarden.core.model import StackRef, StackReport, StackState
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots import SnapshotStore
 from driftwarden.scan.stack import ScanSettings, scan_stacks
@@ -15,6 +15,7 @@ from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.store import StateStore
 from runtime.scan_event import ScanEvent
+from scan_stack.nested import find_nested_stacks
 from scan_stack.partial import SkippedScan, postpone_if_deploying, select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 from scan_stack.shards import ShardPlan, needs_sharding, select_shard_resources
@@ -29,9 +30,15 @@ class CompletedScan:
 
 
 def run_scan(
-    event: ScanEvent, redactor: Redactor, snapshots: SnapshotStore, default_clients: Clients
+    event: ScanEvent,
+    redactor: Redactor,
+    snapshots: SnapshotStore,
+    default_clients: Clients,
+    nested: list[StackRef],
 ) -> CompletedScan | SkippedScan | ShardPlan:
     """Compare the requested resources with the recorded state and the snapshot.
+
+    A full scan appends the stack's nested stacks to `nested`, even if its own state is unreadable.
 
     Returns:
         The results, a `SkippedScan`, or a `ShardPlan` if the stack is too large for one invocation.
@@ -46,9 +53,12 @@ def run_scan(
         event, store.describe_active_lock(event.ref) if event.touched else ""
     ):
         return skipped
-    with ThreadPoolExecutor(1) as pool:
+    with ThreadPoolExecutor(2) as pool:
         rules = pool.submit(store.load_ignore_rules)
-        state = store.load(event.ref)
+        loading = pool.submit(store.load, event.ref)
+        if event.nested and not event.shard and not event.touched:
+            nested.extend(find_nested_stacks(store, event.ref))
+        state = loading.result()
     selector = select_resources(event, state)
     if isinstance(selector, SkippedScan):
         return selector

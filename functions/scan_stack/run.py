@@ -33,6 +33,7 @@ from runtime.scan_event import (
     parse_role_account,
 )
 from scan_stack import pipeline
+from scan_stack.nested import scan_with_nested
 from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan
 from scan_stack.shards import ShardCoordinator, ShardPlan
 from scan_stack.sinks import build_dispatcher
@@ -62,6 +63,7 @@ class ScanRunner:
         role_arn: str | None = None,
     ) -> None:
         self._clients = clients = get_default_clients()
+        self.nested: list[StackRef] = []
         self._stack = stack
         self._role_arn = role_arn
         self._is_partial = False
@@ -162,7 +164,7 @@ class ScanRunner:
             self._digest = event.digest
             if event.connections:
                 self._environment = self._environment.model_copy(update=dict(event.connections))
-            scanned = pipeline.run_scan(event, redactor, self._snapshots, self._clients)
+            scanned = pipeline.run_scan(event, redactor, self._snapshots, self._clients, self.nested)
             if isinstance(scanned, SkippedScan):
                 return scanned
             if isinstance(scanned, ShardPlan):
@@ -252,7 +254,7 @@ class ScanRunner:
 
         index = build_resource_index(
             self._attributor.state, account=self._scan.account, scanner=self._invocation.function
-        )
+        ).model_copy(update={"nested": [ref.name for ref in self.nested]})
         self._bucket.put(build_resource_index_key(self._stack), index.to_json_bytes())
 
     def _build_failure_report(self, error: Exception) -> ScanReport:
@@ -310,9 +312,20 @@ def run(raw: object, invocation: Invocation, environment: ScannerEnvironment) ->
     """Handle a scan request. Raises `UsageError`, without a report, if the event names no stack."""
     ref = extract_stack_ref(raw) or parse_event(raw, environment).ref
     role = environment.role_arn or (raw.get("roleArn") if isinstance(raw, dict) else None)
-    stack = StackId.from_ref(ref, parse_role_account(role) or invocation.account)
-    runner = ScanRunner(stack, invocation, environment, role if parse_role_account(role) else None)
-    return runner.scan_shard(raw) if is_shard_request(raw) else runner(raw)
+    account = parse_role_account(role)
+    deadline = datetime.now(UTC) + invocation.remaining
+
+    def scan(target: StackRef, nested: list[StackRef]) -> dict[str, Any]:
+        stack = StackId.from_ref(target, account or invocation.account)
+        timed = replace(invocation, remaining=deadline - datetime.now(UTC))
+        runner = ScanRunner(stack, timed, environment, role if account else None)
+        request = {**raw, "stack": target.name} if isinstance(raw, dict) else raw
+        try:
+            return runner.scan_shard(request) if is_shard_request(request) else runner(request)
+        finally:
+            nested.extend(runner.nested)
+
+    return scan_with_nested(ref, scan, environment.excluded_nested_stacks)
 
 
 def _build_response(document: ScanReport, delivery: PublishResult) -> dict[str, Any]:

@@ -30,7 +30,13 @@ from infra.iam import approval as approval_iam
 from infra.iam.approval import GateArns
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import create_service_principal
-from infra.iam.scanner import READ_JUSTIFICATIONS, get_state_arns, get_state_bucket_name
+from infra.iam.scanner import (
+    NESTED_STACK_JUSTIFICATION,
+    READ_JUSTIFICATIONS,
+    STATE_JUSTIFICATION,
+    get_state_arns,
+    get_state_bucket_name,
+)
 from infra.iam.self_protection import ProtectedResources, deny_own_resources
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
@@ -370,10 +376,8 @@ class ApprovalWorkflow(Construct):
         )
         local_stacks = [watched for watched in self._stacks if not watched.role_arn]
         for watched in local_stacks:
+            _, nested_locks = approval_iam.get_lock_arns(watched, self._shared.defaults)
+            suppress_wildcard_arns(self.executor.role, NESTED_STACK_JUSTIFICATION, nested_locks)
             records = get_state_arns(watched, self._shared.defaults)
             for function in (self.planner, self.executor):
-                suppress_wildcard_arns(
-                    function.role,
-                    "The state record of a stack is stored under its name, in one of two layouts.",
-                    *records,
-                )
+                suppress_wildcard_arns(function.role, STATE_JUSTIFICATION, *records)

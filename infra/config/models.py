@@ -263,6 +263,10 @@ class WatchedStack(_ConfigTable):
             )
         return self
 
+    def is_nested_in(self, ancestor: WatchedStack) -> bool:
+        """Return whether this stack is a descendant of `ancestor`."""
+        return self.name.startswith(f"{ancestor.name}~") and self.identity[:2] == ancestor.identity[:2]
+
     @property
     def identity(self) -> tuple[str, str, str]:
         """Unique (account, region, name). The account is empty for the deployment's own."""
@@ -336,6 +340,11 @@ class DeploymentConfig(_ConfigTable):
                 raise ValueError(
                     f"revert: stack {name} in {region} allows it in several accounts; "
                     "use a separate deployment for one of them"
+                )
+        for stack in self.stacks:
+            if not stack.revert and any(p.revert and stack.is_nested_in(p) for p in self.stacks):
+                raise ValueError(
+                    f"revert: stack {stack.name} is nested in a stack that allows it; set revert = true"
                 )
         return self
 

@@ -163,17 +163,20 @@ def _allow_stack_lock(watched: WatchedStack, defaults: DeploymentDefaults) -> It
     if watched.role_arn:
         yield _allow(["sts:AssumeRole"], [str(watched.revert_role_arn)])
         return
-    yield _allow(["s3:PutObject", "s3:DeleteObject"], [get_lock_arn(watched, defaults)])
+    yield _allow(["s3:PutObject", "s3:DeleteObject"], get_lock_arns(watched, defaults))
     key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3")
 
 
-def get_lock_arn(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
-    """Return the S3 ARN of the stack's cdkd lock object."""
+def get_lock_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[str]:
+    """Return the S3 ARN of the stack's cdkd lock, and the pattern for those of its nested stacks."""
     prefix = watched.state_prefix or defaults.state_prefix
     bucket = get_state_bucket_name(watched, defaults)
-    return f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}/{prefix}/{watched.name}/{watched.region}/lock.json"
+    return [
+        f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}/{prefix}/{name}/{watched.region}/lock.json"
+        for name in (watched.name, f"{watched.name}~*")
+    ]
 
 
 def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:

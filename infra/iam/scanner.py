@@ -52,6 +52,8 @@ READ_JUSTIFICATIONS = {
     "Sessions are read-only and restricted by region.",
 }
 """Justifications for `Resource: *`, by Sid prefix."""
+STATE_JUSTIFICATION = "Ownership checks read the state of every stack in the bucket."
+NESTED_STACK_JUSTIFICATION = "Nested stacks are known only at run time. Their names start with `{parent}~`."
 OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern covers only owner topics."
 ATTRIBUTION_JUSTIFICATION = {"AskWho": "cloudtrail:LookupEvents has no resource-level permissions."}
 
@@ -181,14 +183,16 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
         "driftwarden": "memory",
         "account": stack.account,
         "region": stack.region,
-        "stack": stack.name,
     }
     context = {f"kms:EncryptionContext:{name}": value for name, value in purpose.items()}
     return iam.PolicyStatement(
         sid="SealMemory",
         actions=["kms:Decrypt", "kms:GenerateDataKey"],
         resources=[outputs.key],
-        conditions={"StringEquals": context},
+        conditions={
+            "StringEquals": context,
+            "StringLike": {"kms:EncryptionContext:stack": [stack.name, f"{stack.name}~*"]},
+        },
     )
 
 
@@ -199,13 +203,17 @@ def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[
     return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in (REPORTS, PAGES))
 
 
+def get_nested_stack_arns(watched: WatchedStack, arns: Iterable[str]) -> list[str]:
+    """Return, for each of the stack's ARNs in the reports bucket, the pattern for its nested stacks."""
+    path = f"/{watched.region}/{watched.name}"
+    return [f"{path}~*".join(arn.rsplit(path, 1)) for arn in arns if path in arn]
+
+
 def get_state_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[str]:
-    """Return the S3 ARN patterns of the stack's state, its parent stacks' state and the ignore rules."""
+    """Return the S3 ARN patterns of all state files and locks, and of Driftwarden's own files."""
     prefix = watched.state_prefix or defaults.state_prefix
     bucket = _get_state_bucket_arn(watched, defaults)
-    return [
-        f"{bucket}/{prefix}/{name}/*" for name in (*_list_stack_and_ancestors(watched.name), "_driftwarden")
-    ]
+    return [f"{bucket}/{prefix}/{key}" for key in ("*/state.json", "*/lock.json", "_driftwarden/*")]
 
 
 def get_state_bucket_name(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
@@ -226,12 +234,6 @@ def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> I
     key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3", write=False, sid="DecryptState")
-
-
-def _list_stack_and_ancestors(name: str) -> list[str]:
-    """Expand `{parent}~{logicalId}`. Ancestors' imports determine how references are resolved."""
-    parts = name.split("~")
-    return ["~".join(parts[: depth + 1]) for depth in range(len(parts))]
 
 
 def uses_default_read_policy(watched: WatchedStack) -> bool:
@@ -277,7 +279,10 @@ def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
     if watched.resource_types is not None:
         return tuple(watched.resource_types)
     if watched.state_file is not None:
-        return read_state_file(Path(watched.state_file)).types
+        types = read_state_file(Path(watched.state_file)).types
+        # The file does not tell which types its nested stacks contain.
+        if "AWS::CloudFormation::Stack" not in types:
+            return types
     return tuple(declared.name for declared in list_types() if declared.has_reader)
 
 

@@ -12,13 +12,17 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.reports.storage.keys import RESOURCE_INDEXES
 from driftwarden.scan.attribution.events import get_event_source
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
 from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use
-from infra.iam.scanner import get_changes_queue_name, get_resource_types, get_stack_id
+from infra.iam.scanner import (
+    NESTED_STACK_JUSTIFICATION,
+    get_changes_queue_name,
+    get_resource_types,
+)
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
 
@@ -133,19 +137,21 @@ class ChangeEventPipeline(Construct):
         if len(text) > MAX_ENV_SETTINGS_CHARS:
             watcher.function.add_layers(create_settings_layer(self, "Settings", text))
         suppress_all_resources(watcher.role, XRAY_JUSTIFICATION)
+        suppress_wildcard_arns(watcher.role, NESTED_STACK_JUSTIFICATION, self._index_arn)
         return watcher
 
+    @property
+    def _index_arn(self) -> str:
+        """The pattern of all resource indexes. Only scanners with `watch_events` write one."""
+        return f"{self._shared.reports.bucket_arn}/{RESOURCE_INDEXES}*"
+
     def _build_statements(self) -> Iterator[iam.PolicyStatement]:
-        reports = self._shared.reports.bucket_arn
-        names = sorted(
-            f"{reports}/{build_resource_index_key(get_stack_id(watched))}" for watched in self._stacks
-        )
         yield iam.PolicyStatement(
             sid="TakeChanges",
             actions=["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"],
             resources=[self.queue.queue_arn],
         )
-        yield iam.PolicyStatement(sid="ReadNames", actions=["s3:GetObject"], resources=names)
+        yield iam.PolicyStatement(sid="ReadNames", actions=["s3:GetObject"], resources=[self._index_arn])
         yield iam.PolicyStatement(
             sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 
 import aws_cdk as cdk
@@ -23,14 +24,17 @@ from infra.iam.nag import (
 from infra.iam.principals import create_service_principal
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
+    NESTED_STACK_JUSTIFICATION,
     OWNER_TOPIC_JUSTIFICATION,
     READ_JUSTIFICATIONS,
+    STATE_JUSTIFICATION,
     ScannerOutputArns,
     build_output_statements,
     build_owner_topic_environment,
     build_scanner_statements,
     get_changes_queue_name,
     get_chat_topic_arn,
+    get_nested_stack_arns,
     get_owner_topic_arns,
     get_report_arns,
     get_stack_id,
@@ -96,6 +100,12 @@ class ScannerFunction(Construct):
         stack = get_stack_id(self.watched)
         return create_scan_count_metric(account=stack.account, region=stack.region, stack=stack.name)
 
+    def exclude_nested_stacks(self, stacks: Sequence[WatchedStack]) -> None:
+        """Leave the nested stacks among `stacks` to their own scanners."""
+        names = sorted(other.name for other in stacks if other.is_nested_in(self.watched))
+        if names:
+            self.function.add_environment("EXCLUDED_NESTED_STACKS", json.dumps(names))
+
     def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
         defaults = shared.defaults
         role = (
@@ -155,6 +165,9 @@ class ScannerFunction(Construct):
         ):
             role.add_to_policy(statement)
         for statement in build_output_statements(self.watched, _build_output_arns(shared)):
+            if nested := get_nested_stack_arns(self.watched, statement.resources):
+                statement.add_resources(*nested)
+                suppress_wildcard_arns(role, NESTED_STACK_JUSTIFICATION, *nested)
             role.add_to_policy(statement)
         return role
 
@@ -202,7 +215,7 @@ class ScannerFunction(Construct):
         if not self.watched.role_arn:
             suppress_wildcard_arns(
                 self._role,
-                "The state record of a stack is stored under its name, in one of two layouts.",
+                STATE_JUSTIFICATION,
                 *get_state_arns(self.watched, shared.defaults),
             )
         suppress_findings(

@@ -48,7 +48,7 @@ class ScannerGroup:
         self._read_policies_by_region: dict[str, list[iam.ManagedPolicy]] = {}
         self._scheduler_role = SchedulerRole(scope, "Starter", shared=shared)
 
-    def add(self, watched: WatchedStack) -> ScannerFunction:
+    def add(self, watched: WatchedStack, all_watched: Sequence[WatchedStack]) -> ScannerFunction:
         """Add a scanner with its schedule and alarms."""
         defaults = self._shared.defaults
         account, region, name = watched.identity
@@ -60,6 +60,7 @@ class ScannerGroup:
             shared=self._shared,
             reads=self._get_shared_read_policies(watched),
         )
+        scanner.exclude_nested_stacks(all_watched)
         ScanSchedule(
             self._scope,
             f"Schedule-{suffix}",
@@ -116,4 +117,4 @@ class ScannersStack(DeploymentStack):
             self, add_code_assets(self, self.import_shared_resources(shared.common, shared.exported_arns))
         )
         for watched in stacks:
-            scanners.add(watched)
+            scanners.add(watched, config.stacks)

@@ -135,7 +135,7 @@ def test_cross_account_scanner_only_assumes_role(example: SynthesizedApp) -> Non
     assert not {"ReadResources", "ReadState", "FindState"} & {s.get("Sid") for s in policy}
 
 
-def test_state_reads_cover_stack_and_parents(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     state = {"resources": {"Limit": {"resourceType": "AWS::SSM::Parameter", "physicalId": "/shop/limit"}}}
     (tmp_path / "state.json").write_text(json.dumps(state))
     config = write_config(
@@ -144,8 +144,8 @@ def test_state_reads_cover_stack_and_parents(write_config: Callable[[str], Path]
     )
     policy = synthesize(config, tmp_path / "out").get_scanner_statements("Shop")
     records = [json.dumps(r) for r in find_statement(policy, "ReadState")["Resource"]]
-    for number, name in enumerate(("Shop", "Shop~Queues", "_driftwarden")):
-        actual = [f"state-of-things/team/cdkd/{name}/*" in record for record in records]
+    for number, name in enumerate(("*/lock.json", "*/state.json", "_driftwarden/*")):
+        actual = [f"state-of-things/team/cdkd/{name}" in record for record in sorted(records)]
         assert actual == [location == number for location in range(3)]
     parameters = json.dumps(find_statement(policy, "ReadNamedParameters")["Resource"])
     assert ":parameter/shop/limit" in parameters

@@ -54,6 +54,15 @@ class StackRef:
     name: str
     region: str
 
+    @property
+    def lineage(self) -> tuple[str, ...]:
+        """The stack's name, then its ancestors' names. cdkd names a nested stack `{parent}~{logicalId}`."""
+        return tuple(self.name.rsplit("~", depth)[0] for depth in range(self.name.count("~") + 1))
+
+    def is_nested_in(self, ancestor: StackRef) -> bool:
+        """Return whether this stack is a descendant of `ancestor`."""
+        return self.region == ancestor.region and self.name.startswith(f"{ancestor.name}~")
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class StackId:

@@ -141,12 +141,15 @@ class StateSource:
     def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
         return any(_matches(ref, pair) for pair in self.include) and not any(
-            fnmatchcase(ref.name, pattern) for pattern in self.exclude
+            fnmatchcase(name, pattern) for name in ref.lineage for pattern in self.exclude
         )
 
     def get_owner(self, name: str) -> str:
-        """Return the stack's configured owner, or an empty string."""
-        return next((owner for pattern, owner in self.owners if fnmatchcase(name, pattern)), "")
+        """Return the owner of the first pattern that matches the stack or an ancestor, or ""."""
+        lineage = StackRef(name, "").lineage
+        return next(
+            (owner for pattern, owner in self.owners if any(fnmatchcase(n, pattern) for n in lineage)), ""
+        )
 
 
 def find_unmatched_patterns(listings: Iterable[tuple[StateSource, Sequence[StackRef]]]) -> list[str]:
@@ -160,7 +163,9 @@ def find_unmatched_patterns(listings: Iterable[tuple[StateSource, Sequence[Stack
 
 def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
     name, region = patterns
-    return fnmatchcase(ref.name, name) and (not ref.region or fnmatchcase(ref.region, region))
+    return any(fnmatchcase(stack, name) for stack in ref.lineage) and (
+        not ref.region or fnmatchcase(ref.region, region)
+    )
 
 
 def read_sources(path: Path) -> list[StateSource]:

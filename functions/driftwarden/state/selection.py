@@ -19,14 +19,16 @@ def select_stacks(
     names: Sequence[str] = (),
     all_stacks: bool = False,
     region: str | None = None,
+    nested: bool = False,
 ) -> tuple[StackRef, ...]:
     """Select the stacks that a command operates on.
 
     Args:
         stacks: All stacks in the state bucket.
-        names: Names or glob patterns. If empty, the bucket's only stack is selected.
+        names: Names or glob patterns. If empty, the bucket's only root stack is selected.
         all_stacks: Whether to select every stack (`--all`).
         region: Restricts the selection to one region.
+        nested: Whether each stack is followed by its nested stacks.
 
     Returns:
         The stacks in the order of `names`. Multiple matches are sorted by name and region.
@@ -50,7 +52,9 @@ def select_stacks(
             if is_pattern(name)
             else (_select_by_name(stacks, name, region),)
         )
-        selected.update(dict.fromkeys(matches))
+        for match in matches:
+            descendants = sorted(ref for ref in stacks if ref.is_nested_in(match)) if nested else []
+            selected.update(dict.fromkeys([match, *descendants]))
     return tuple(selected)
 
 
@@ -79,9 +83,13 @@ def _filter_by_region(stacks: Sequence[StackRef], region: str | None) -> tuple[S
 
 
 def _get_only_name(stacks: Sequence[StackRef]) -> str:
-    names = {ref.name for ref in stacks}
+    known = set(stacks)
+    roots = [
+        ref for ref in stacks if known.isdisjoint(StackRef(name, ref.region) for name in ref.lineage[1:])
+    ]
+    names = {ref.name for ref in roots}
     if len(names) > 1:
-        listing = _format_list(map(format_stack_name, sorted(stacks)))
+        listing = _format_list(map(format_stack_name, sorted(roots)))
         raise UsageError(
             f"The state bucket holds several stacks: {listing}. Name the ones to use, or give --all."
         )

@@ -101,15 +101,28 @@ class StateStore:
             if (ref := self._keys.parse(key)) and ref.region
         }
 
+    def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
+        """Return the stacks nested in `ref`, at any depth."""
+        return tuple(
+            found for found in self._list(f"{self._keys.root}{ref.name}~") if found.is_nested_in(ref)
+        )
+
     def select(
-        self, names: Sequence[str] = (), *, all_stacks: bool = False, stack_region: str | None = None
+        self,
+        names: Sequence[str] = (),
+        *,
+        all_stacks: bool = False,
+        stack_region: str | None = None,
+        nested: bool = False,
     ) -> tuple[StackRef, ...]:
         """Resolve command-line stack names. See `select_stacks` for the rules and errors."""
         if names and not all_stacks and not any(map(is_pattern, names)):
-            named = tuple(ref for name in dict.fromkeys(names) for ref in self._list_by_name(name))
-            if {ref.name for ref in named} == set(names):
-                return select_stacks(named, names=names, region=stack_region)
-        return select_stacks(self.list_stacks(), names=names, all_stacks=all_stacks, region=stack_region)
+            found = sorted({ref for name in set(names) for ref in self._list_by_name(name, nested=nested)})
+            if {ref.name for ref in found} >= set(names):
+                return select_stacks(found, names=names, region=stack_region, nested=nested)
+        return select_stacks(
+            self.list_stacks(), names=names, all_stacks=all_stacks, region=stack_region, nested=nested
+        )
 
     def load_ignore_rules(self) -> tuple[FileRule, ...]:
         """Load the rules in `{prefix}/_driftwarden/ignore.toml`, if that file exists.
@@ -255,8 +268,9 @@ class StateStore:
                 "nothing was written."
             ) from error
 
-    def _list_by_name(self, name: str) -> tuple[StackRef, ...]:
-        return tuple(ref for ref in self._list(self._keys.build_stack_prefix(name)) if ref.name == name)
+    def _list_by_name(self, name: str, *, nested: bool) -> tuple[StackRef, ...]:
+        prefix = self._keys.build_stack_prefix(name)
+        return self._list(prefix.removesuffix("/") if nested else prefix)
 
     def _list(self, prefix: str) -> tuple[StackRef, ...]:
         refs = {ref for key, _ in self.bucket.list_objects(prefix) if (ref := self._keys.parse(key))}

@@ -38,7 +38,7 @@ class CommandSession:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackSelection:
-    """Stacks given on the command line. An empty selection means the only stack in the bucket."""
+    """Stacks given on the command line. An empty selection means the only root stack in the bucket."""
 
     names: Sequence[str]
     all_stacks: bool = False
@@ -48,7 +48,7 @@ class StackSelection:
 def resolve_stack_refs(session: CommandSession, selection: StackSelection) -> tuple[StackRef, ...]:
     """Resolve a selection to stack references and print any state bucket warnings."""
     refs = session.store.select(
-        selection.names, all_stacks=selection.all_stacks, stack_region=selection.region
+        selection.names, all_stacks=selection.all_stacks, stack_region=selection.region, nested=True
     )
     for warning in session.store.warnings:
         session.out.warn(warning)

@@ -64,6 +64,12 @@ class RevertibleStack:
         )
         return plan_stack(scan_result)
 
+    def list_drifted_nested_stacks(self) -> list[str]:
+        """Return the names of the nested stacks that have drifted or could not be compared."""
+        refs = self._create_store(self._get_clients()).list_nested(self.ref)
+        plans = (replace(self, ref=ref).create_plan() for ref in refs)
+        return [plan.stack for plan in plans if plan.resources or plan.removals or plan.refused]
+
     def is_empty(self) -> bool:
         """Return whether the stack's state contains no resources."""
         return not self._create_store(self._get_clients()).load(self.ref).records

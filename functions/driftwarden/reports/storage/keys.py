@@ -13,6 +13,7 @@ HISTORIES: Final = "findings/"
 LATEST: Final = "latest/"
 PAGES: Final = "pages/"
 REPORTS: Final = "reports/"
+RESOURCE_INDEXES: Final = "names/"
 RUNS: Final = "runs/"
 _STACK_PATH_SEGMENTS: Final = 3
 
@@ -49,7 +50,7 @@ def build_snapshot_key(stack: StackId) -> str:
 
 def build_resource_index_key(stack: StackId) -> str:
     """Return the key of the index that maps CloudTrail events to a stack's resources."""
-    return f"names/{build_stack_path(stack)}.json"
+    return f"{RESOURCE_INDEXES}{build_stack_path(stack)}.json"
 
 
 def parse_stack_key(key: str, prefix: str) -> StackId | None:

@@ -50,6 +50,8 @@ class ResourceIndex(LenientModel):
     account: str
     scanner: str
     resources: list[IndexedResource] = Field(default=[])
+    nested: list[str] = Field(default=[])
+    """Names of the nested stacks, which have their own indexes."""
 
     @property
     def stack_id(self) -> StackId:

@@ -1,0 +1,58 @@
+"""Scans the nested stacks of a watched stack, each with its own report, history and alerts."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection
+from typing import Any, TypeAlias
+
+from driftwarden.core.errors import DriftwardenError, StateError
+from driftwarden.core.model import StackRef
+from driftwarden.state.store import StateStore
+from runtime.function import logger
+
+StackScan: TypeAlias = Callable[[StackRef, list[StackRef]], dict[str, Any]]
+"""Scans one stack and appends its nested stacks to the list, even if the scan then fails."""
+
+
+def find_nested_stacks(store: StateStore, ref: StackRef) -> list[StackRef]:
+    """Return the stacks nested in `ref`. If listing fails, return the children that its state records."""
+    try:
+        return list(store.list_nested(ref))
+    except StateError as error:
+        logger.warning("Failed to list nested stacks: %s", error)
+    return [
+        StackRef(f"{ref.name}~{record.logical_id}", ref.region)
+        for record in store.load(ref).records.values()
+        if record.resource_type == "AWS::CloudFormation::Stack"
+    ]
+
+
+def scan_with_nested(root: StackRef, scan: StackScan, excluded: Collection[str]) -> dict[str, Any]:
+    """Scan `root` and then its nested stacks, except the `excluded` names and their descendants.
+
+    Returns:
+        The root's response. Those of nested stacks are under `nested`, and count towards `exitStatus`.
+
+    Raises:
+        DriftwardenError: A scan failed. The remaining stacks were still scanned.
+    """
+    pending, seen = deque([root]), {root}
+    responses: list[dict[str, Any]] = []
+    errors: list[DriftwardenError] = []
+    while pending:
+        found: list[StackRef] = []
+        try:
+            responses.append(scan(pending.popleft(), found))
+        except DriftwardenError as error:
+            errors.append(error)
+        pending.extend(ref for ref in found if ref not in seen and set(ref.lineage).isdisjoint(excluded))
+        seen.update(found)
+    if errors:
+        raise errors[0]
+    response, *nested = responses
+    if not nested:
+        return response
+    statuses = {entry.get("exitStatus", 0) for entry in responses}
+    # As in `cdkd drift`, drift (1) takes precedence over an incomplete comparison (2).
+    return response | {"exitStatus": 1 if 1 in statuses else max(statuses), "nested": nested}
