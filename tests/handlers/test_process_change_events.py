@@ -286,3 +286,13 @@ def test_invalid_message_is_logged_without_its_body(
     assert changes.send(body)["scans"] == 0
     logger.warning.assert_called_once()
     assert "hunter2" not in str(logger.mock_calls)
+
+
+def test_write_to_a_nested_stack_starts_its_scan(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop~Data")
+    changes.watch("Shop", queues=())
+    key = f"names/{ACCOUNT}/us-east-1/Shop.json"
+    index = changes.world.report(key) | {"nested": ["Shop~Data"]}
+    changes.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(index))
+    changes.send(make_write_event())
+    assert [(scan["stack"], scan["undeclared"]) for _, scan in changes.started] == [("Shop~Data", "report")]

@@ -97,9 +97,7 @@ def test_watcher_has_least_privilege(
         "xray:PutTelemetryRecords",
         "xray:PutTraceSegments",
     }
-    assert json.dumps(find_statement(policy, "ReadNames")["Resource"]).endswith(
-        '"/eu-central-1/Shop.json"]]}'
-    )
+    assert json.dumps(find_statement(policy, "ReadNames")["Resource"]).endswith('"/names/*"]]}')
     assert json.dumps(find_statement(policy, "StartScans")["Resource"]).endswith(
         ':function:Driftwarden-scanners-*"]]}'
     )

@@ -108,7 +108,8 @@ def print_permissions(
 ) -> int:
     """Print the least-privilege IAM policy for scanning a stack, and with `revert` for reverting it."""
     state = load_single_stack(session, stack, stack_region)
-    records = state.records.values()
+    states = [state, *map(session.store.load, session.store.list_nested(state.ref))]
+    records = [record for member in states for record in member.records.values()]
     types = {record.resource_type for record in records if should_read(record.resource_type)}
     reads = set(list_read_actions(types))
     writes = set(list_write_actions(types)) if revert else set()
@@ -129,7 +130,7 @@ def print_permissions(
                 f"{name} is handled by Cloud Control, whose handler calls the service with your credentials: "
                 f"add the {' and '.join(missing)} actions of that service"
             )
-    _print_permission_notes(session, state)
+    _print_permission_notes(session, states)
     for name in list_cloud_control_update_types(types) if revert else ():
         session.out.warn(
             f"{name} is updated by Cloud Control, whose handler calls the service with your credentials: add "
@@ -143,16 +144,18 @@ def print_permissions(
     return 0
 
 
-def _print_permission_notes(session: CommandSession, state: StackState) -> None:
-    for secret in get_required_reads(state):
+def _print_permission_notes(session: CommandSession, states: list[StackState]) -> None:
+    for secret in (read for state in states for read in get_required_reads(state)):
         session.out.warn(
             f"a dynamic reference uses {secret.name} in {secret.region} ({secret.service}): to compare it, "
             f"allow {', '.join(secret.actions)} on that resource only"
         )
-    for row in state.unreadable:
+    for row in (row for state in states for row in state.unreadable):
         session.out.warn(f"{row.logical_id} is skipped: {row.reason}")
     session.out.warn("optional: to identify who made a change, allow cloudtrail:LookupEvents on *")
-    batch_reads = list_batch_actions({record.resource_type for record in state.records.values()})
+    batch_reads = list_batch_actions(
+        {record.resource_type for state in states for record in state.records.values()}
+    )
     if batch_reads:
         session.out.warn(f"optional: to enable batch reads, allow {', '.join(batch_reads)} on *")
     session.out.warn("a scan also reads the state: add s3:ListBucket and s3:GetObject on the state bucket")

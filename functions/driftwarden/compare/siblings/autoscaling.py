@@ -8,16 +8,18 @@ from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.spec.siblings import SiblingLookup
 
 
 def is_in_scaling_range(
     record: ResourceState, context: ComparisonContext, pattern: SchemaPath, aws: Any
 ) -> bool:
-    """Return whether a live number is within the range of a scaling resource in the stack."""
+    """Return whether a live number is within the range of a scaling resource in any stack."""
     get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
     if get_ranges is None or (value := _parse_number(aws)) is None:
         return False
-    for low, high in get_ranges(record, context):
+    stacks: tuple[SiblingLookup, ...] = (context, context.other_stacks)
+    for low, high in (limits for stack in stacks for limits in get_ranges(record, stack)):
         minimum, maximum = _parse_number(low), _parse_number(high)
         if minimum is not None and maximum is not None and minimum <= value <= maximum:
             return True

@@ -1,0 +1,243 @@
+"""Tests for values that one stack attaches to another stack's resources."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+import boto3
+import pytest
+
+from driftwarden.cli.console import ConsoleOutput
+from tests.unit.cli.conftest import ACCOUNT, CliRunner, put_state
+
+REVERT = ("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
+
+
+def build_policy(action: str = "sqs:SendMessage") -> dict[str, Any]:
+    return {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": action, "Resource": "*"}]}
+
+
+def build_row(type_name: str, physical_id: str, **properties: Any) -> dict[str, Any]:
+    return {"resourceType": type_name, "physicalId": physical_id, "properties": properties}
+
+
+@dataclass
+class Parent:
+    """A resource. `attach(n)` adds an element whose name contains `n`, and returns a row that declares it."""
+
+    row: dict[str, Any]
+    attach: Callable[[int], dict[str, Any]]
+    read: Callable[[], Any]
+
+    def deploy(self, run: CliRunner) -> None:
+        put_state("Shop", {"Parent": self.row})
+        put_state(
+            "Shop", {"Parent": self.row | {"observedProperties": run("read", "Shop", "Parent").reports}}
+        )
+
+
+def create_security_group() -> Parent:
+    ec2 = boto3.client("ec2")
+    group = ec2.create_security_group(GroupName="db", Description="db")["GroupId"]
+
+    def build_rule(port: int) -> dict[str, Any]:
+        return {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": "10.0.0.0/16"}
+
+    def attach(port: int) -> dict[str, Any]:
+        ec2.authorize_security_group_ingress(GroupId=group, **build_rule(port))
+        return build_row(
+            "AWS::EC2::SecurityGroupIngress", "rule", GroupId=group, Description="edited", **build_rule(port)
+        )
+
+    attach(443)
+    row = build_row("AWS::EC2::SecurityGroup", group, SecurityGroupIngress=[build_rule(443)])
+    return Parent(
+        row,
+        attach,
+        lambda: ec2.describe_security_groups(GroupIds=[group])["SecurityGroups"][0]["IpPermissions"],
+    )
+
+
+def create_user_with_inline_policies() -> Parent:
+    iam = boto3.client("iam")
+    iam.create_user(UserName="app")
+
+    def attach(number: int) -> dict[str, Any]:
+        iam.put_user_policy(
+            UserName="app", PolicyName=f"p{number}", PolicyDocument=json.dumps(build_policy())
+        )
+        return build_row("AWS::IAM::Policy", f"p{number}", PolicyName=f"p{number}", Users=["app"])
+
+    return Parent(
+        build_row("AWS::IAM::User", "app"),
+        attach,
+        lambda: iam.list_user_policies(UserName="app")["PolicyNames"],
+    )
+
+
+def create_user_with_managed_policies() -> Parent:
+    iam = boto3.client("iam")
+    iam.create_user(UserName="app")
+
+    def attach(number: int) -> dict[str, Any]:
+        arn = iam.create_policy(PolicyName=f"p{number}", PolicyDocument=json.dumps(build_policy()))["Policy"][
+            "Arn"
+        ]
+        iam.attach_user_policy(UserName="app", PolicyArn=arn)
+        return build_row("AWS::IAM::ManagedPolicy", arn, Users=["app"])
+
+    row = build_row("AWS::IAM::User", "app", ManagedPolicyArns=[attach(1)["physicalId"]])
+    return Parent(row, attach, lambda: iam.list_attached_user_policies(UserName="app")["AttachedPolicies"])
+
+
+def create_user_with_groups() -> Parent:
+    iam = boto3.client("iam")
+    iam.create_user(UserName="app")
+
+    def attach(number: int) -> dict[str, Any]:
+        iam.create_group(GroupName=f"g{number}")
+        iam.add_user_to_group(UserName="app", GroupName=f"g{number}")
+        return build_row("AWS::IAM::UserToGroupAddition", "addition", GroupName=f"g{number}", Users=["app"])
+
+    def read() -> list[str]:
+        return [group["GroupName"] for group in iam.list_groups_for_user(UserName="app")["Groups"]]
+
+    return Parent(build_row("AWS::IAM::User", "app"), attach, read)
+
+
+def create_bucket() -> Parent:
+    s3 = boto3.client("s3")
+    s3.create_bucket(Bucket="uploads")
+
+    def read() -> Any:
+        return s3.get_bucket_notification_configuration(Bucket="uploads").get("QueueConfigurations", [])
+
+    def attach(number: int) -> dict[str, Any]:
+        entry = {"QueueArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:q{number}", "Events": ["s3:ObjectCreated:*"]}
+        live: Any = {"QueueConfigurations": [*read(), {"Id": str(number), **entry}]}
+        s3.put_bucket_notification_configuration(Bucket="uploads", NotificationConfiguration=live)
+        declared = {"QueueConfigurations": [entry]}
+        return build_row(
+            "Custom::S3BucketNotifications", "n", BucketName="uploads", NotificationConfiguration=declared
+        )
+
+    return Parent(build_row("AWS::S3::Bucket", "uploads"), attach, read)
+
+
+@pytest.mark.parametrize(
+    "create",
+    [
+        create_security_group,
+        create_user_with_inline_policies,
+        create_user_with_managed_policies,
+        create_user_with_groups,
+        create_bucket,
+    ],
+)
+def test_element_of_another_stack_is_quiet_and_survives_a_revert(
+    run: CliRunner, create: Callable[[], Parent]
+) -> None:
+    parent = create()
+    parent.deploy(run)
+    put_state("Billing", {"Attachment": parent.attach(5432)})
+    expected = parent.read()
+    assert run("drift", "Shop", "--undeclared", "drift").status == 0
+    assert "Declared by stack Billing" in run("drift", "Shop", "--why", "Parent").out
+
+    parent.attach(2222)
+    drifted = json.dumps(run("drift", "Shop", "--undeclared", "drift", "--json").reports[0]["drifted"])
+    assert "2222" in drifted
+    assert "5432" not in drifted
+    result = run(*REVERT)
+    assert result.status == 0, result.said
+    assert parent.read() == expected
+
+
+def test_captured_policy_of_another_stack_keeps_its_newer_document(run: CliRunner) -> None:
+    parent, iam = create_user_with_inline_policies(), boto3.client("iam")
+    put_state("Billing", {"Policy": parent.attach(1)}, region="eu-west-1")
+    parent.deploy(run)
+    iam.put_user_policy(
+        UserName="app", PolicyName="p1", PolicyDocument=json.dumps(build_policy("sns:Publish"))
+    )
+    assert run("drift", "Shop", "--undeclared", "drift").status == 0
+    parent.attach(2)
+    assert run(*REVERT).status == 0
+    assert parent.read() == ["p1"]
+    assert "sns:Publish" in str(iam.get_user_policy(UserName="app", PolicyName="p1"))
+
+
+@pytest.mark.parametrize(
+    ("create", "path"),
+    [(create_security_group, "SecurityGroupIngress"), (create_user_with_inline_policies, "Policies")],
+)
+def test_unknown_ownership_requires_an_explicit_path(
+    run: CliRunner, create: Callable[[], Parent], path: str
+) -> None:
+    parent = create()
+    parent.deploy(run)
+    parent.attach(2222)
+    put_state("Billing", {}, body=b"{")
+    (report,) = run("drift", "Shop", "--json").reports
+    assert "ownership could not be checked" in json.dumps(report["severities"])
+    assert "Billing" in json.dumps(report["warnings"])
+    assert "ownership could not be checked" in run(*REVERT, "--dry-run").out
+    for selection in ((), ("--only", "Parent")):
+        assert run(*REVERT, *selection).status == 2
+        assert "2222" in str(parent.read())
+    assert run(*REVERT, "--only", f"Parent:{path}").status == 0
+    assert "2222" not in str(parent.read())
+
+
+def test_masked_declaration_neither_hides_nor_removes_a_rule(run: CliRunner) -> None:
+    parent = create_security_group()
+    parent.deploy(run)
+    row = parent.attach(5432)
+    row["properties"]["CidrIp"] = "{{resolve:secretsmanager:office}}"
+    put_state("Billing", {"Rule": row})
+    assert run(*REVERT).status == 2
+    assert "5432" in str(parent.read())
+
+
+@pytest.mark.parametrize("body", [b"", b"{"], ids=["declared", "unreadable"])
+def test_ownership_is_checked_again_before_writing(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, body: bytes
+) -> None:
+    parent = create_security_group()
+    parent.deploy(run)
+    row = parent.attach(5432)
+
+    def deploy_and_confirm(*_: object) -> bool:
+        put_state("Billing", {"Rule": row}, body=body)
+        return True
+
+    monkeypatch.setattr(ConsoleOutput, "confirm", deploy_and_confirm)
+    assert "5432" in run("drift", "Shop", "--revert").out
+    assert "5432" in str(parent.read())
+
+
+def test_account_wide_conflict_is_named_and_not_reverted(run: CliRunner) -> None:
+    gateway, role = boto3.client("apigateway"), f"arn:aws:iam::{ACCOUNT}:role/"
+    for stack in ("Shop", "Billing"):
+        put_state(
+            stack, {"Account": build_row("AWS::ApiGateway::Account", stack, CloudWatchRoleArn=role + stack)}
+        )
+    gateway.update_account(
+        patchOperations=[{"op": "replace", "path": "/cloudwatchRoleArn", "value": f"{role}Billing"}]
+    )
+    assert "conflict with stack Billing" in run("drift", "Shop").said
+    assert "stack Billing declares the live value" in run(*REVERT).out
+    assert gateway.get_account()["cloudwatchRoleArn"] == f"{role}Billing"
+
+
+def test_ignored_undeclared_values_read_no_other_stack(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    parent = create_user_with_inline_policies()
+    parent.deploy(run)
+    parent.attach(1)
+    monkeypatch.delattr("driftwarden.state.bucket.StateBucket.list_etags")
+    assert run("drift", "Shop", "--undeclared", "ignore").status == 0

@@ -1,0 +1,100 @@
+"""Tests for the index of what other stacks declare."""
+
+from __future__ import annotations
+
+import json
+import uuid
+from typing import Any, cast
+
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import OtherStacks, StackRef
+from driftwarden.state.bucket import StateBucket, StateObject
+from driftwarden.state.keys import StateKeys
+from driftwarden.state.ownership import OwnershipIndex
+
+RULE, POLICY = "AWS::EC2::SecurityGroupIngress", "AWS::IAM::Policy"
+SECRET = "tr0ub4dor-and-3"
+
+
+class CountingBucket:
+    """An in-memory bucket that records downloads and fails for the keys and prefixes in `denied`."""
+
+    def __init__(self) -> None:
+        self.name = str(uuid.uuid4())
+        self.objects: dict[str, StateObject] = {}
+        self.downloads: list[str] = []
+        self.denied: set[str] = set()
+
+    def put(self, folder: str, type_name: str = RULE, **fields: Any) -> None:
+        row = {"resourceType": type_name, "physicalId": folder, "properties": {}, **fields}
+        body = json.dumps({"region": "us-east-1", "resources": {"Item": row}}).encode()
+        key = f"cdkd/{folder}/state.json"
+        self.objects[key] = StateObject(
+            key=key, body=body, etag=str(hash(body)), version_id=None, last_modified=None
+        )
+
+    def list_etags(self, prefix: str) -> dict[str, str]:
+        if prefix in self.denied:
+            raise StateError("listing denied")
+        return {key: stored.etag for key, stored in self.objects.items()}
+
+    def get(self, key: str) -> StateObject:
+        if key in self.denied:
+            raise StateError("download denied")
+        self.downloads.append(key)
+        return self.objects[key]
+
+    def check(self) -> OtherStacks:
+        return OwnershipIndex(cast(StateBucket, self), StateKeys()).exclude(StackRef("Shop", "us-east-1"))
+
+
+def test_only_changed_state_is_downloaded_again() -> None:
+    bucket = CountingBucket()
+    for number in range(1000):
+        bucket.put(f"S{number}/us-east-1")
+    assert len(list(bucket.check().of_type(RULE))) == len(bucket.downloads) == 1000
+    bucket.put("S1/us-east-1", POLICY)
+    del bucket.objects["cdkd/S2/us-east-1/state.json"]
+    assert len(list(bucket.check().of_type(RULE))) == 998
+    assert bucket.downloads[1000:] == ["cdkd/S1/us-east-1/state.json"]
+
+
+def test_other_regions_count_only_for_global_types() -> None:
+    bucket = CountingBucket()
+    for folder in ("Shop/us-east-1", "Shop", "Legacy", "Far/eu-west-1"):
+        bucket.put(folder)
+    bucket.put("Shop/eu-west-1", POLICY)
+    assert [found.physical_id for found in bucket.check().of_type(RULE, POLICY)] == [
+        "Legacy",
+        "Shop/eu-west-1",
+    ]
+
+
+def test_failures_are_reported_and_retried() -> None:
+    bucket = CountingBucket()
+    bucket.put("Billing/us-east-1")
+    for denied in ("cdkd/", *bucket.objects):
+        bucket.denied = {denied}
+        assert "denied" in bucket.check().describe_failure()
+    bucket.denied = set()
+    assert bucket.check().describe_failure() == ""
+    bucket.put("Billing/us-east-1", physicalId=None)
+    assert "Billing" in bucket.check().describe_failure()
+
+
+def test_cache_holds_no_secret() -> None:
+    bucket = CountingBucket()
+    bucket.put(
+        "Billing/us-east-1",
+        physicalId=f"db|{SECRET}",
+        properties={
+            "Password": SECRET,
+            "Endpoint": f"https://app:{SECRET}@host",
+            "Environment": {"X": "hidden"},
+        },
+        observedProperties={"Description": "hidden"},
+        attributes={"Output": "hidden"},
+    )
+    (resource,) = bucket.check().of_type(RULE)
+    assert SECRET not in repr(resource)
+    assert "hidden" not in repr(resource)
