@@ -52,6 +52,9 @@ UNRECORDED_CALLS: frozenset[str] = frozenset(
 cdkd does not read Elastic IP addresses, and assumes that S3 Tables namespaces still exist.
 """
 
+DELETION_STATUS = re.compile(r'"DeletedDate"|"(State|Status|TableStatus)": "deleting"', re.IGNORECASE)
+"""cdkd reads a resource with one of these statuses as existing. We report it as deleted."""
+
 pytestmark = [
     pytest.mark.recorded,
     pytest.mark.skipif(not SHARED.is_dir(), reason="the recorded cases are not available"),
@@ -121,6 +124,8 @@ def _score_case(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytes
 
     monkeypatch.setattr(driftwarden, "read_back", read)
     verdict: str = scorer["judge"](case)
+    if verdict.startswith("says gone") and DELETION_STATUS.search(json.dumps(case["calls"][0])):
+        return ""
     _, _, unrecorded = verdict.partition("calls what was not recorded: ")
     # Secondary calls run concurrently, so the others are still made when one is denied.
     failed = isinstance(case["expected"], dict) and "throws" in case["expected"]

@@ -70,6 +70,7 @@ def build_full_response(shape: Shape | None, text: str, depth: int = 0) -> Any:
         return None
     if isinstance(shape, StructureShape):
         fields = {name: build_full_response(field, text, depth + 1) for name, field in shape.members.items()}
+        fields.pop("DeletedDate", None)  # The response describes an existing resource.
         return {name: value for name, value in fields.items() if value is not None}
     if isinstance(shape, ListShape):
         element = build_full_response(shape.member, text, depth + 1)

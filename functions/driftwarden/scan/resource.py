@@ -173,7 +173,7 @@ class ResourceScanner:
         register_live_secrets(live, record, resolved)
         comparison = self.compare(record, resolved.values, live)
         changes = mask_changes(comparison.changes, resolved, record)
-        cause, reason = _explain_incomplete(resolved, live)
+        cause, reason = _explain_incomplete(resolved, live, read_context)
         no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
         finding = Finding(
             logical_id=record.logical_id,
@@ -199,8 +199,16 @@ class ResourceScanner:
         return comparison if self.undeclared == "report" else ComparisonResult(changes=comparison.changes)
 
 
-def _explain_incomplete(resolved: ResolvedBaseline, live: Properties) -> tuple[NotComparedCause | None, str]:
+def _explain_incomplete(
+    resolved: ResolvedBaseline, live: Properties, context: ReadContext
+) -> tuple[NotComparedCause | None, str]:
     """Return the cause and reason of an incomplete comparison. A denial wins because it is fixable."""
+    if context.unmodeled_paths:
+        names = ", ".join(sorted(map(format_path, context.unmodeled_paths)))
+        return (
+            NotComparedCause.READ_FAILED,
+            f"the installed botocore cannot read {names}; upgrade boto3 and botocore",
+        )
     unknown_paths = [format_path(path) for path in _find_unknown_paths(live, ())]
     if not unknown_paths:
         return resolved.cause, resolved.reason

@@ -23,7 +23,7 @@ def cluster(responses: Any) -> Any:
                 "RequestedEc2SubnetIds": ["subnet-1"],
             },
             "TerminationProtected": False,
-            "Status": {"State": "TERMINATED"},
+            "Status": {"State": "WAITING"},
         }
     }
     responses["emr:ListInstanceGroups"] = {

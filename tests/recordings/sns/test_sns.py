@@ -123,13 +123,16 @@ def test_response_without_attributes_is_unreadable(responses: StubResponses, rea
     assert assert_unreadable(read("AWS::SNS::Topic", TOPIC)).empty_response
 
 
-def test_topic_policy_reads_first_of_its_topics(responses: StubResponses, read: ResourceReader) -> None:
+def test_topic_policy_reads_all_of_its_topics(responses: StubResponses, read: ResourceReader) -> None:
     stub_topic(responses, Policy=json.dumps(POLICY))
     assert assert_live(read("AWS::SNS::TopicPolicy", f"{TOPIC},{TOPIC}-2")) == {
         "Topics": [TOPIC, f"{TOPIC}-2"],
         "PolicyDocument": POLICY,
     }
-    assert responses.get_requests("sns:GetTopicAttributes") == [{"TopicArn": TOPIC}]
+    assert responses.get_requests("sns:GetTopicAttributes") == [
+        {"TopicArn": TOPIC},
+        {"TopicArn": f"{TOPIC}-2"},
+    ]
 
 
 def test_subscription_parses_its_documents(responses: StubResponses, read: ResourceReader) -> None:

@@ -27,7 +27,7 @@ RUNTIME = ResourceType(
     camel_case_api=True,
     not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("GetAgentRuntime", {"agentRuntimeId": "{id}"}),
+        Call("GetAgentRuntime", {"agentRuntimeId": "{id}"}, status_path="status"),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{agentRuntimeArn}"},
@@ -73,7 +73,7 @@ EVALUATOR = ResourceType(
     camel_case_api=True,
     not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("GetEvaluator", {"evaluatorId": _get_evaluator_id}),
+        Call("GetEvaluator", {"evaluatorId": _get_evaluator_id}, status_path="status"),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{id}"},

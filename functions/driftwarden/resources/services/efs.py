@@ -85,7 +85,12 @@ FILE_SYSTEM = ParentType(
     service="efs",
     not_found_codes=_FILE_SYSTEM_NOT_FOUND,
     calls=(
-        Call("DescribeFileSystems", {"FileSystemId": "{id}"}, result_path="FileSystems.0"),
+        Call(
+            "DescribeFileSystems",
+            {"FileSystemId": "{id}"},
+            result_path="FileSystems.0",
+            status_path="LifeCycleState",
+        ),
         Call(
             "DescribeLifecycleConfiguration",
             {"FileSystemId": "{id}"},
@@ -190,7 +195,14 @@ ACCESS_POINT = ResourceType(
     name="AWS::EFS::AccessPoint",
     service="efs",
     not_found_codes=("AccessPointNotFound",),
-    calls=(Call("DescribeAccessPoints", {"AccessPointId": "{id}"}, result_path="AccessPoints.0"),),
+    calls=(
+        Call(
+            "DescribeAccessPoints",
+            {"AccessPointId": "{id}"},
+            result_path="AccessPoints.0",
+            status_path="LifeCycleState",
+        ),
+    ),
     properties={
         "AccessPointTags": Prop(non_empty(tag_list), response_path="Tags", write=_TAGS),
         "ClientToken": Prop(),
@@ -210,7 +222,12 @@ MOUNT_TARGET = ResourceType(
     service="efs",
     not_found_codes=_MOUNT_TARGET_NOT_FOUND,
     calls=(
-        Call("DescribeMountTargets", {"MountTargetId": "{id}"}, result_path="MountTargets.0"),
+        Call(
+            "DescribeMountTargets",
+            {"MountTargetId": "{id}"},
+            result_path="MountTargets.0",
+            status_path="LifeCycleState",
+        ),
         Call(
             "DescribeMountTargetSecurityGroups",
             {"MountTargetId": "{id}"},

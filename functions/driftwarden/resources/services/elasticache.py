@@ -77,6 +77,7 @@ CACHE_CLUSTER = ResourceType(
             "DescribeCacheClusters",
             {"CacheClusterId": "{id}", "ShowCacheNodeInfo": True},
             result_path="CacheClusters.0",
+            status_path="CacheClusterStatus",
         ),
         _build_tags_call(_CLUSTER_NOT_FOUND),
     ),

@@ -135,7 +135,10 @@ DELIVERY_STREAM = ResourceType(
     not_found_codes=("ResourceNotFoundException",),
     calls=(
         Call(
-            "DescribeDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="DeliveryStreamDescription"
+            "DescribeDeliveryStream",
+            {"DeliveryStreamName": "{id}"},
+            result_path="DeliveryStreamDescription",
+            status_path="DeliveryStreamStatus",
         ),
         Call(
             "ListTagsForDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="Tags", result_key="tags"

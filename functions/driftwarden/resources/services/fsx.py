@@ -206,7 +206,12 @@ FILE_SYSTEM = ResourceType(
     service="fsx",
     not_found_codes=("FileSystemNotFound",),
     calls=(
-        Call("DescribeFileSystems", {"FileSystemIds": ["{id}"]}, result_path="FileSystems.0"),
+        Call(
+            "DescribeFileSystems",
+            {"FileSystemIds": ["{id}"]},
+            result_path="FileSystems.0",
+            status_path="Lifecycle",
+        ),
         Call(
             "DescribeNetworkInterfaces",
             {"NetworkInterfaceIds": "{NetworkInterfaceIds}"},

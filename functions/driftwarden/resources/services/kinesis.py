@@ -120,7 +120,12 @@ STREAM = ParentType(
     service="kinesis",
     not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeStream", {"StreamName": "{id}"}, result_path="StreamDescription"),
+        Call(
+            "DescribeStream",
+            {"StreamName": "{id}"},
+            result_path="StreamDescription",
+            status_path="StreamStatus",
+        ),
         Call(
             "DescribeStreamSummary",
             {"StreamName": "{id}"},
@@ -172,7 +177,12 @@ STREAM_CONSUMER = ResourceType(
     service="kinesis",
     not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeStreamConsumer", {"ConsumerARN": "{id}"}, result_path="ConsumerDescription"),
+        Call(
+            "DescribeStreamConsumer",
+            {"ConsumerARN": "{id}"},
+            result_path="ConsumerDescription",
+            status_path="ConsumerStatus",
+        ),
         Call("ListTagsForResource", {"ResourceARN": "{id}"}, result_path="Tags", result_key="tags"),
     ),
     properties={

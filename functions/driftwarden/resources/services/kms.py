@@ -130,7 +130,7 @@ KEY = ParentType(
     service="kms",
     not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeKey", {"KeyId": "{id}"}, result_path="KeyMetadata"),
+        Call("DescribeKey", {"KeyId": "{id}"}, result_path="KeyMetadata", status_path="KeyState"),
         Call(
             "GetKeyPolicy",
             {"KeyId": "{main.KeyId}", "PolicyName": "default"},

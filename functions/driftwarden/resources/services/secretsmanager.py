@@ -63,8 +63,8 @@ SECRET = ParentType(
     name="AWS::SecretsManager::Secret",
     service="secretsmanager",
     not_found_codes=("ResourceNotFoundException",),
-    calls=(Call("DescribeSecret", {"SecretId": "{id}"}),),
     children=_SECRET_CHILDREN,
+    calls=(Call("DescribeSecret", {"SecretId": "{id}"}, status_path="DeletedDate"),),
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_SECRET, evidence=RECORDED),
         "KmsKeyId": Prop(

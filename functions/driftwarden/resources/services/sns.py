@@ -26,7 +26,9 @@ from driftwarden.resources.spec.converters import (
     sort_by,
     tag_list,
 )
+from driftwarden.resources.spec.policy_targets import EMPTY_POLICY, select_most_changed
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch
@@ -99,9 +101,23 @@ def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[s
     }
 
 
+def _read_policy(context: ResourceRead) -> dict[str, Any]:
+    """Read the policy of each topic in the comma-separated physical id."""
+    policies = {}
+    for topic in context.id.split(","):
+        response = context.call("GetTopicAttributes", {"TopicArn": topic}, not_configured_codes=_NOT_FOUND)
+        if response is not ABSENT:
+            policies[topic] = response.get("Attributes", {}).get("Policy")
+    if not policies:
+        raise ResourceDeletedError
+    if not any(policies.values()):
+        return {"Topics": list(policies)}
+    documents = [json_document(policy) if policy else EMPTY_POLICY for policy in policies.values()]
+    return {"PolicyDocument": select_most_changed(context, documents), "Topics": list(policies)}
+
+
 def _set_policy(update: ResourceUpdate) -> None:
-    """Set the policy on each topic in the comma-separated physical id."""
-    for topic in update.id.split(","):
+    for topic in update.live["Topics"]:
         update.call(
             "SetTopicAttributes",
             {
@@ -320,11 +336,11 @@ TOPIC_POLICY = ResourceType(
     name="AWS::SNS::TopicPolicy",
     service="sns",
     not_found_codes=_NOT_FOUND,
-    calls=(Call("GetTopicAttributes", {"TopicArn": lambda context: context.id.split(",")[0]}),),
+    extra_read_calls=(Call("GetTopicAttributes"),),
+    custom_reader=_read_policy,
     properties={
-        "PolicyDocument": Prop(non_empty(json_document), response_path="Attributes.Policy", write=_POLICY),
+        "PolicyDocument": Prop(write=_POLICY),
         "Topics": Prop(
-            read=lambda context: context.id.split(","),
             refuse="deploy the stack to change which topics have the policy",
         ),
     },

@@ -13,10 +13,12 @@ from driftwarden.resources.spec.children import (
     resource_policy_collection,
 )
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.policy_targets import EMPTY_POLICY, select_most_changed
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 
 _NOT_FOUND = (
@@ -132,25 +134,44 @@ QUEUE = ParentType(
     writes=(_ATTRIBUTES, _SQS_MANAGED_ENCRYPTION, _FIFO_THROUGHPUT, _TAGS),
 )
 
-_POLICY = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
+
+def _list_policy_queues(context: ResourceRead) -> list[str]:
+    """Return all queue URLs. cdkd's physical id may name only the first."""
+    declared = context.get("props.Queues", [])
+    return declared if len(declared) > 1 else context.id.split(",")
+
+
+def _read_policy(context: ResourceRead) -> dict[str, Any]:
+    """Read the policy of each queue. Deleted queues are omitted."""
+    policies = {}
+    for url in _list_policy_queues(context):
+        request = {"QueueUrl": url, "AttributeNames": ["Policy"]}
+        response = context.call("GetQueueAttributes", request, not_configured_codes=_NOT_FOUND)
+        if response is not ABSENT:
+            policies[url] = response.get("Attributes", {}).get("Policy")
+    if not any(policies.values()):
+        raise ResourceDeletedError
+    documents = [json_document(policy) if policy else EMPTY_POLICY for policy in policies.values()]
+    return {"PolicyDocument": select_most_changed(context, documents), "Queues": list(policies)}
+
+
+def _set_policy(update: ResourceUpdate) -> None:
+    policy = json_document.write(update.desired["PolicyDocument"])
+    for url in update.live["Queues"]:
+        update.call("SetQueueAttributes", {"QueueUrl": url, "Attributes": {"Policy": policy}})
+
+
+_POLICY = CustomWrite(_set_policy, ("SetQueueAttributes",), can_unset=False)
 
 QUEUE_POLICY = ResourceType(
     name="AWS::SQS::QueuePolicy",
     service="sqs",
     not_found_codes=_NOT_FOUND,
-    calls=(
-        Call(
-            "GetQueueAttributes",
-            {"QueueUrl": "{id}", "AttributeNames": ["Policy"]},
-            result_path=lambda response, _: response.get("Attributes", {}).get("Policy") or ABSENT,
-        ),
-    ),
+    extra_read_calls=(Call("GetQueueAttributes"),),
+    custom_reader=_read_policy,
     properties={
-        "PolicyDocument": Prop(
-            json_document, response_path="main", write=_POLICY, request_path="Attributes.Policy"
-        ),
+        "PolicyDocument": Prop(write=_POLICY),
         "Queues": Prop(
-            read=lambda context: [context.id],
             refuse="deploy the stack to change which queues have the policy",
         ),
     },

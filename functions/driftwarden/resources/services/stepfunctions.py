@@ -47,7 +47,7 @@ STATE_MACHINE = ResourceType(
     camel_case_api=True,
     not_found_codes=("StateMachineDoesNotExist",),
     calls=(
-        Call("DescribeStateMachine", {"stateMachineArn": "{id}"}),
+        Call("DescribeStateMachine", {"stateMachineArn": "{id}"}, status_path="status"),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{id}"},

@@ -46,6 +46,7 @@ class Call:
         result_path: Part of the response to keep: a dotted path, or a function of (response, read context).
             In the main call, indexing an empty list or returning ABSENT means the resource is deleted.
         match: Selects the resource from the main call's result list. No match means it is deleted.
+        status_path: Status field in the main result, for resources that AWS still describes after deletion.
         result_key: Name under which the result is stored. Empty for the main call.
         default: Result of a secondary call whose response has nothing at `result_path`.
         paginate: Follow all pages and join the list at `result_path`, or every list if it is not a path. If
@@ -66,6 +67,7 @@ class Call:
     _: KW_ONLY
     result_path: str | Callable[[Any, ResourceRead], Any] = ""
     match: Callable[[Any, ResourceRead], bool] | None = None
+    status_path: str = ""
     result_key: str = ""
     default: Any = ABSENT
     paginate: bool | tuple[str, str] = False

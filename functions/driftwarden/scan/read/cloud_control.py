@@ -4,8 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.core.model import (
+    DeletedResource,
+    LiveResource,
+    Properties,
+    ReadFailure,
+    ReadResult,
+    ResourceState,
+    UnsupportedResource,
+)
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
+from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 
@@ -34,7 +43,16 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
         )
     if _failed_with(result, *_NO_READ_HANDLER_CODES):
         return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")
+    if isinstance(result, LiveResource) and _has_deleted_status(context.record, result.properties):
+        return DeletedResource()
     return result
+
+
+def _has_deleted_status(record: ResourceState, live: Properties) -> bool:
+    """Check the resource's own status attribute: some read handlers return deleted resources."""
+    prefixes = ("", "Lifecycle", record.resource_type.rpartition("::")[2])
+    names = {prefix + suffix for prefix in prefixes for suffix in ("Status", "State")}
+    return any(is_deleted_status(live.get(name)) for name in names - record.properties.keys())
 
 
 def _failed_with(result: ReadResult, *codes: str) -> bool:

@@ -21,7 +21,7 @@ from driftwarden.aws.error_codes import (
 )
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import ReadError
-from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import (
@@ -98,6 +98,7 @@ class ReadContext:
     Attributes:
         responses: The main call's result under `main`, and each sub-call's under its `result_key`.
         called_operations: Every operation called so far, as `service:Operation`.
+        unmodeled_paths: Expected properties that the installed botocore cannot read.
         prefetch_cache: Responses from batch calls, if any.
     """
 
@@ -119,6 +120,7 @@ class ReadContext:
         self.responses: dict[str, Any] = {}
         self.called_operations: list[str] = []
         self.prefetch_cache: PrefetchCache | None = None
+        self.unmodeled_paths: set[Path] = set()
         self.access = access
         self._main_operation = next((c.operation for c in (*spec.calls, *spec.extra_read_calls)), "")
         self._declared_calls = {
@@ -251,6 +253,13 @@ class ReadContext:
     def _send(
         self, service: str, declared: Call, params: Mapping[str, Any], pages_of: str, region: str
     ) -> Any:
+        if not hasattr(self.access.clients.retrying_client(service, region), xform_name(declared.operation)):
+            operation = f"{service}:{declared.operation}"
+            raise ReadError(
+                f"the installed botocore does not know {operation}. Upgrade boto3 and botocore.",
+                operation=operation,
+                code="OutdatedBotocore",
+            )
         if not pages_of:
             return self.access.request(service, declared.operation, params, region)
         tokens = declared.paginate if isinstance(declared.paginate, tuple) else None

@@ -17,6 +17,7 @@ from driftwarden.core.model import (
     ReadResult,
     UnsupportedResource,
 )
+from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
     NotAddressableError,
@@ -25,6 +26,7 @@ from driftwarden.resources.spec.responses import (
 )
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 from driftwarden.scan.read.context import ALL_LISTS, ReadContext
+from driftwarden.scan.read.unmodeled import mark_unmodeled_fields
 
 
 def read_declared_type(context: ReadContext) -> ReadResult:
@@ -58,7 +60,9 @@ def refresh_main_response(context: ReadContext) -> None:
 
 def _read_properties(spec: ResourceType, context: ReadContext) -> dict[str, Any]:
     if spec.calls:
-        context.responses["main"] = _run_main_call(spec, context)
+        main = context.responses["main"] = _run_main_call(spec, context)
+        if (status_path := spec.calls[0].status_path) and is_deleted_status(get_path(main, status_path)):
+            raise ResourceDeletedError
     calls = {call.result_key: call for call in spec.calls[1:]}
     independent = [call for call in calls.values() if _needs_only_main(call, calls)]
     work = [partial(_run_sub_call, call, context) for call in independent]
@@ -75,7 +79,9 @@ def _read_properties(spec: ResourceType, context: ReadContext) -> dict[str, Any]
         if prop.if_declared:
             declared = context.get(f"props.{path}") is not ABSENT
             properties = _keep_if_declared(declared, properties, *path.split("."))
-    return {name: value for name, value in properties.items() if value is not ABSENT}
+    return mark_unmodeled_fields(
+        context, {name: value for name, value in properties.items() if value is not ABSENT}
+    )
 
 
 def _keep_if_declared(declared: bool, fields: Any, name: str, *inner: str) -> Any:

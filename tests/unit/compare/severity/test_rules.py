@@ -26,7 +26,6 @@ def get_rule_and_level(kind: str, path: tuple[Any, ...], state: Any, aws: Any) -
 WEAKENING_CASES = [
     ("S3::Bucket", "VersioningConfiguration.Status", "Enabled", "Suspended", "D-VERS", "high"),
     ("S3::Bucket", "PublicAccessBlockConfiguration.BlockPublicAcls", True, False, "P-PAB", "high"),
-    ("S3::Bucket", "AccessControl", "Private", "PublicRead", "P-S3-ACL", "critical"),
     ("CloudTrail::Trail", "IsLogging", True, False, "L-TRAIL", "critical"),
     ("RDS::DBInstance", "PubliclyAccessible", False, True, "P-RDS", "critical"),
     ("RDS::DBInstance", "DeletionProtection", True, False, "D-DEL", "high"),

@@ -10,7 +10,7 @@ from driftwarden.core.model import SeverityLevel
 TAGS_RULE: Final = BuiltinRule(
     id="C-TEXT",
     types="*",
-    paths="Tags Tags.** TagSet.** HostedZoneTags.** UserPoolTags.** FileSystemTags.** TagList.** **.Tags.**",
+    paths="Tags Tags.** HostedZoneTags.** UserPoolTags.** FileSystemTags.** **.Tags.**",
     when=is_changed,
     level=SeverityLevel.LOW,
     reason="metadata only",
@@ -23,8 +23,7 @@ RULES: Final = (
         id="C-TEXT",
         types="*",
         paths=(
-            "**.Description **.Comment DisplayName AlarmDescription GroupDescription Tag.** "
-            "HostedZoneConfig.Comment **.FriendlyName"
+            "**.Description **.Comment DisplayName AlarmDescription GroupDescription HostedZoneConfig.Comment"
         ),
         when=is_changed,
         level=SeverityLevel.LOW,

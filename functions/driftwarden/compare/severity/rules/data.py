@@ -35,7 +35,7 @@ RULES: Final = (
     BuiltinRule(
         id="D-DEL",
         types="*",
-        paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination DisableApiStop",
+        paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination",
         when=turns_off,
         level=SeverityLevel.HIGH,
         reason="deletion or stop protection is disabled",
@@ -113,15 +113,6 @@ RULES: Final = (
         controls="S3.15",
     ),
     BuiltinRule(
-        id="D-MFADEL",
-        types="S3::Bucket",
-        paths="**.MfaDelete **.MFADelete",
-        when=turns_off,
-        level=SeverityLevel.HIGH,
-        reason="MFA delete is disabled",
-        controls="S3.20 CIS-2.1.2",
-    ),
-    BuiltinRule(
         id="D-LIFE",
         types="S3::Bucket",
         paths=(
@@ -191,16 +182,8 @@ RULES: Final = (
     ),
     BuiltinRule(
         id="D-SECRET",
-        types="SecretsManager::Secret",
-        paths="DeletedDate",
-        when=becomes_set,
-        level=SeverityLevel.CRITICAL,
-        reason="the secret is scheduled for deletion",
-    ),
-    BuiltinRule(
-        id="D-SECRET",
         types="SecretsManager::Secret SecretsManager::RotationSchedule",
-        paths="RotationEnabled RotationRules.** RotationLambdaARN",
+        paths="RotationRules.** RotationLambdaARN",
         when=match_any(turns_off, becomes_unset, becomes("false")),
         level=SeverityLevel.HIGH,
         reason="secret rotation is disabled",

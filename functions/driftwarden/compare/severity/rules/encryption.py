@@ -22,7 +22,7 @@ from driftwarden.core.model import SeverityLevel
 _AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
 _KEY_PATHS: Final = (
     "**.KmsKeyId **.KMSKeyId **.KmsMasterKeyId **.KMSMasterKeyId **.KMSMasterKeyID **.KmsKeyArn **.KmsKey "
-    "**.KMSKeyArn **.KmsKeyIdentifier **.SSEKMSKeyId"
+    "**.KMSKeyArn **.KmsKeyIdentifier"
 )
 _TLS_RANKS: Final[Mapping[str, int]] = {"ssl": 0, "1.0": 1, "1.1": 2, "1.2": 3, "1.3": 4}
 
@@ -66,15 +66,6 @@ def _rank_tls_policy(value: Any) -> tuple[int, str] | None:
 
 RULES: Final = (
     BuiltinRule(
-        id="E-KMS-DEL",
-        types="KMS::Key",
-        paths="KeyState",
-        when=becomes("PendingDeletion", "PendingReplicaDeletion"),
-        level=SeverityLevel.CRITICAL,
-        reason="data encrypted with this key becomes unreadable",
-        controls="KMS.3",
-    ),
-    BuiltinRule(
         id="E-KMS-OFF",
         types="KMS::Key",
         paths="Enabled",
@@ -106,7 +97,7 @@ RULES: Final = (
         paths=(
             "**.SqsManagedSseEnabled **.StorageEncrypted **.Encrypted **.AtRestEncryptionEnabled "
             "**.EncryptionAtRestOptions.Enabled **.SSEEnabled **.SSESpecification.** **.SseSpecification.** "
-            "**.ClusterSideEncryptionEnabled **.EncryptAtRest.** **.EncryptionConfiguration.EncryptionType"
+            "**.EncryptionConfiguration.EncryptionType"
         ),
         when=turns_off,
         level=SeverityLevel.HIGH,

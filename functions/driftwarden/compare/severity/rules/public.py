@@ -10,7 +10,6 @@ from driftwarden.compare.severity.rule import (
     becomes_set,
     becomes_unset,
     changes_from,
-    gains_substring,
     is_changed,
     is_replaced,
     match_any,
@@ -30,18 +29,6 @@ RULES: Final = (
         level=SeverityLevel.HIGH,
         reason="a Block Public Access setting is disabled",
         controls="S3.8 CIS-2.1.4",
-    ),
-    BuiltinRule(
-        id="P-S3-ACL",
-        types="S3::Bucket",
-        paths="AccessControl **.Grants.** **.URI",
-        when=match_any(
-            becomes("PublicRead", "PublicReadWrite", "AuthenticatedRead"),
-            gains_substring("global/allusers", "global/authenticatedusers"),
-        ),
-        level=SeverityLevel.CRITICAL,
-        reason="the bucket ACL allows public access",
-        controls="S3.2 S3.3",
     ),
     BuiltinRule(
         id="P-S3-OWN",

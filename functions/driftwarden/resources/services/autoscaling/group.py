@@ -272,6 +272,7 @@ AUTO_SCALING_GROUP = ParentType(
             "DescribeAutoScalingGroups",
             {"AutoScalingGroupNames": ["{id}"]},
             result_path="AutoScalingGroups.0",
+            status_path="Status",
         ),
         Call(
             "DescribeLifecycleHooks",

@@ -30,8 +30,9 @@ from driftwarden.resources.services.dynamodb.settings import (
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import non_empty, pick, tag_list
+from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.responses import EmptyResponseError, ResourceDeletedError, get_path
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
@@ -50,6 +51,8 @@ def _read(reading: ResourceRead) -> Mapping[str, Any]:
     table = get_path(reading.call("DescribeTable", {"TableName": reading.id}), "Table")
     if table is ABSENT:
         raise EmptyResponseError("dynamodb:DescribeTable", "Table")
+    if is_deleted_status(table.get("TableStatus")):
+        raise ResourceDeletedError
     provisioned = get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED"
     replicas = _read_replicas(reading, table, provisioned)
     properties = {

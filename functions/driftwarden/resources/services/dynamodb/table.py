@@ -139,7 +139,7 @@ TABLE = ParentType(
     service="dynamodb",
     not_found_codes=NOT_FOUND_CODES,
     calls=(
-        Call("DescribeTable", {"TableName": "{id}"}, result_path="Table"),
+        Call("DescribeTable", {"TableName": "{id}"}, result_path="Table", status_path="TableStatus"),
         Call(
             "ListTagsOfResource",
             {"ResourceArn": "{main.TableArn}"},

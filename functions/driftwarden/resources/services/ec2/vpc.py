@@ -71,7 +71,7 @@ VPC = ParentType(
     service="ec2",
     not_found_codes=_VPC_NOT_FOUND_CODES,
     calls=(
-        Call("DescribeVpcs", {"VpcIds": ["{id}"]}, result_path="Vpcs.0"),
+        Call("DescribeVpcs", {"VpcIds": ["{id}"]}, result_path="Vpcs.0", status_path="State"),
         _build_attribute_call("EnableDnsHostnames", "hostnames"),
         _build_attribute_call("EnableDnsSupport", "support"),
     ),

@@ -126,7 +126,7 @@ CLUSTER = ResourceType(
     # EMR has no not-found code; it rejects an unknown cluster id as an invalid request.
     not_found_codes=("InvalidRequestException",),
     calls=(
-        Call("DescribeCluster", {"ClusterId": "{id}"}, result_path="Cluster"),
+        Call("DescribeCluster", {"ClusterId": "{id}"}, result_path="Cluster", status_path="Status.State"),
         _build_list_call("InstanceGroups", "groups", lambda context: not uses_fleets(context)),
         _build_list_call("InstanceFleets", "fleets", uses_fleets),
         _build_list_call("BootstrapActions", "bootstrap", template_declares("BootstrapActions")),

@@ -37,6 +37,7 @@ def _convert_group(group: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def uses_fleets(context: ResourceRead) -> bool:
+    """Return whether the cluster has instance fleets instead of instance groups."""
     return bool(context.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
 
 
@@ -142,6 +143,7 @@ def _read_uncaptured_fields(
 
 
 def read_instances(context: ResourceRead) -> dict[str, Any]:
+    """Build the `Instances` property from the cluster and its groups or fleets."""
     declared = context.get("props.Instances", {})
     return {
         **_group_by_role(

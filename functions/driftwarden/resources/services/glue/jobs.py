@@ -141,7 +141,10 @@ TRIGGER = ResourceType(
     name="AWS::Glue::Trigger",
     service="glue",
     not_found_codes=NOT_FOUND,
-    calls=(Call("GetTrigger", {"Name": "{id}"}, result_path="Trigger"), *build_tag_calls("trigger")),
+    calls=(
+        Call("GetTrigger", {"Name": "{id}"}, result_path="Trigger", status_path="State"),
+        *build_tag_calls("trigger"),
+    ),
     properties={
         "Actions": Prop(empty=[]),
         "Description": Prop(empty=""),

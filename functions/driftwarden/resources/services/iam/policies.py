@@ -11,8 +11,13 @@ from driftwarden.resources.services.iam.common import INLINE_POLICY, NOT_FOUND, 
 from driftwarden.resources.services.iam.siblings import build_attachment_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.spec.policy_targets import select_most_changed
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, ResourceDeletedError
+from driftwarden.resources.spec.responses import (
+    EmptyResponseError,
+    NotAddressableError,
+    ResourceDeletedError,
+)
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -25,37 +30,31 @@ _PRINCIPALS: Final = (
 
 
 def _read_policy(context: ResourceRead) -> dict[str, Any]:
-    """Read an inline policy from each principal of the first declared kind (roles, groups or users).
-
-    Principals without the policy are omitted. If the copies differ, a changed document is returned.
-    """
-    template = context.properties
-    kind, operation, name_field = _get_first_principal_kind(context)
-    name = context.id.split(":", 1)[0]
-    documents = {
-        principal: _fetch_document(context, operation, {name_field: principal, "PolicyName": name})
-        for principal in template[kind]
+    """Read an inline policy from every declared role, group and user. Principals without it are omitted."""
+    template, name = context.properties, context.id.split(":", 1)[0]
+    copies = {
+        (kind, principal): _fetch_document(context, operation, {name_field: principal, "PolicyName": name})
+        for kind, operation, name_field in _PRINCIPALS
+        for principal in template.get(kind) or ()
+        if "PolicyDocument" in template
     }
-    principals = [principal for principal, document in documents.items() if document is not ABSENT]
-    if not principals:
+    if not copies:
+        raise NotAddressableError(
+            f"the state of {context.record.logical_id} names no principal that has the policy"
+        )
+    documents = {key: document for key, document in copies.items() if document is not ABSENT}
+    if not documents:
         raise ResourceDeletedError
-    changed = [p for p in principals if documents[p] != template["PolicyDocument"]]
+    principals = {
+        kind: [principal for principal in template[kind] or () if (kind, principal) in documents]
+        for kind, _, _ in _PRINCIPALS
+        if kind in template
+    }
     return {
         "PolicyName": name,
-        "PolicyDocument": documents[(changed or principals)[0]],
-        **{key: template[key] for key, _, _ in _PRINCIPALS if key in template},
-        kind: principals,
+        "PolicyDocument": select_most_changed(context, documents.values()),
+        **principals,
     }
-
-
-def _get_first_principal_kind(context: ResourceRead) -> tuple[str, str, str]:
-    if context.get("props.PolicyDocument") is not ABSENT:
-        for kind in _PRINCIPALS:
-            if context.properties.get(kind[0]):
-                return kind
-    raise NotAddressableError(
-        f"the state of {context.record.logical_id} names no principal that has the policy"
-    )
 
 
 def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, str]) -> Any:
@@ -66,8 +65,12 @@ def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, 
 
 
 def _put_documents(update: ResourceUpdate) -> None:
-    """Write the policy to those principals that were read and whose copy differs."""
-    kind, get, name_field = _get_first_principal_kind(update.reading)
+    """Write the policy to each principal whose copy differs."""
+    for kind, get, name_field in _PRINCIPALS:
+        _put_documents_of_kind(update, kind, get, name_field)
+
+
+def _put_documents_of_kind(update: ResourceUpdate, kind: str, get: str, name_field: str) -> None:
     desired, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
     if not desired:
         raise UpdateFailed(f"the baseline has no document for the inline policy {name}")

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import rename_fields, sort_by, tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -82,19 +81,10 @@ EVENT_SOURCE_MAPPING = ResourceType(
     evidence="UpdateEventSourceMapping reference; the batch size varies",
     not_found_codes=("ResourceNotFoundException",),
     calls=(
-        Call("GetEventSourceMapping", {"UUID": "{id}"}),
+        Call("GetEventSourceMapping", {"UUID": "{id}"}, status_path="State"),
         Call("ListTags", {"Resource": "{main.EventSourceMappingArn}"}, result_path="Tags", result_key="tags"),
     ),
-    batches=(
-        BatchRead(
-            "ListEventSourceMappings",
-            {},
-            "EventSourceMappings",
-            "UUID",
-            response_builders={"GetEventSourceMapping": lambda item, _: item},
-            paginate=True,
-        ),
-    ),
+    # No batch: ListEventSourceMappings omits encrypted filters (EventSourceMappingConfiguration reference).
     properties={
         "AmazonManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),

@@ -97,7 +97,9 @@ FUNCTION = ParentType(
     not_found_codes=_NOT_FOUND,
     calls=(
         # Not batched: ListFunctions omits reserved concurrency, and GetFunctionConcurrency has a lower quota.
-        Call("GetFunction", {"FunctionName": "{id}"}, result_path=_extract_configuration),
+        Call(
+            "GetFunction", {"FunctionName": "{id}"}, result_path=_extract_configuration, status_path="State"
+        ),
         Call(
             "GetFunctionRecursionConfig",
             {"FunctionName": "{id}"},
@@ -313,7 +315,7 @@ MICROVM_IMAGE = ResourceType(
     camel_case_api=True,
     not_found_codes=_NOT_FOUND,
     calls=(
-        Call("GetMicrovmImage", {"imageIdentifier": "{id}"}),
+        Call("GetMicrovmImage", {"imageIdentifier": "{id}"}, status_path="state"),
         Call("ListTags", {"Resource": "{id}"}, result_path="Tags", result_key="tags"),
     ),
     properties={

@@ -53,7 +53,12 @@ def build_tags_call(arn_path: str, not_found_codes: tuple[str, ...], cached_path
 def build_instance_calls(tags_path: str = "") -> tuple[Call, ...]:
     """Build the calls that read a DB instance. `tags_path` locates tags in the main response."""
     return (
-        Call("DescribeDBInstances", {"DBInstanceIdentifier": "{id}"}, result_path="DBInstances.0"),
+        Call(
+            "DescribeDBInstances",
+            {"DBInstanceIdentifier": "{id}"},
+            result_path="DBInstances.0",
+            status_path="DBInstanceStatus",
+        ),
         build_tags_call("DBInstanceArn", INSTANCE_NOT_FOUND, tags_path),
     )
 
@@ -61,7 +66,12 @@ def build_instance_calls(tags_path: str = "") -> tuple[Call, ...]:
 def build_cluster_calls(tags_path: str = "") -> tuple[Call, ...]:
     """Build the calls that read a DB cluster. `tags_path` locates tags in the main response."""
     return (
-        Call("DescribeDBClusters", {"DBClusterIdentifier": "{id}"}, result_path="DBClusters.0"),
+        Call(
+            "DescribeDBClusters",
+            {"DBClusterIdentifier": "{id}"},
+            result_path="DBClusters.0",
+            status_path="Status",
+        ),
         build_tags_call("DBClusterArn", CLUSTER_NOT_FOUND, tags_path),
     )
 

@@ -31,7 +31,7 @@ DB_PROXY = ResourceType(
     service="rds",
     not_found_codes=_PROXY_NOT_FOUND,
     calls=(
-        Call("DescribeDBProxies", {"DBProxyName": "{id}"}, result_path="DBProxies.0"),
+        Call("DescribeDBProxies", {"DBProxyName": "{id}"}, result_path="DBProxies.0", status_path="Status"),
         build_tags_call("DBProxyArn", _PROXY_NOT_FOUND),
     ),
     properties={
@@ -79,7 +79,12 @@ DB_PROXY_ENDPOINT = ResourceType(
     service="rds",
     not_found_codes=_PROXY_ENDPOINT_NOT_FOUND,
     calls=(
-        Call("DescribeDBProxyEndpoints", {"DBProxyEndpointName": "{id}"}, result_path="DBProxyEndpoints.0"),
+        Call(
+            "DescribeDBProxyEndpoints",
+            {"DBProxyEndpointName": "{id}"},
+            result_path="DBProxyEndpoints.0",
+            status_path="Status",
+        ),
         build_tags_call("DBProxyEndpointArn", _PROXY_ENDPOINT_NOT_FOUND),
     ),
     properties={
