@@ -78,7 +78,7 @@ def test_failures_are_reported_and_retried() -> None:
         assert "denied" in bucket.check().describe_failure()
     bucket.denied = set()
     assert bucket.check().describe_failure() == ""
-    bucket.put("Billing/us-east-1", physicalId=None)
+    bucket.put("Billing/us-east-1", resourceType=None)
     assert "Billing" in bucket.check().describe_failure()
 
 
