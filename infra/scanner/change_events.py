@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 import aws_cdk as cdk
 from aws_cdk import aws_events as events
+from aws_cdk import aws_events_targets as targets
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
@@ -25,6 +26,7 @@ from infra.iam.scanner import (
 )
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
+from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
 MAX_SOURCES_PER_RULE = 40
 """Keeps an event pattern within EventBridge's limit of 2,048 characters."""
@@ -88,25 +90,28 @@ class ChangeEventPipeline(Construct):
         return self._shared.dead_letter_queue
 
     def _create_rules(self) -> None:
+        # Imported queues stop the CDK from adding grants that are wider than the ones below.
+        target = targets.SqsQueue(
+            sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
+            dead_letter_queue=sqs.Queue.from_queue_arn(self, "Failures", self._dead_letter_queue.queue_arn),
+            max_event_age=cdk.Duration.hours(1),
+            retry_attempts=10,
+        )
         for number, sources in enumerate(_split_sources(list_event_sources(self._stacks)), 1):
-            rule = events.CfnRule(
+            logical_id = allocate_logical_id(self, f"Rule{number}")
+            rule = events.Rule(
                 self,
                 f"Rule{number}",
                 description="Driftwarden: CloudTrail write events",
-                event_pattern=build_event_pattern(sources),
-                targets=[
-                    events.CfnRule.TargetProperty(
-                        id="Changes",
-                        arn=self.queue.queue_arn,
-                        dead_letter_config=events.CfnRule.DeadLetterConfigProperty(
-                            arn=self._dead_letter_queue.queue_arn
-                        ),
-                        retry_policy=events.CfnRule.RetryPolicyProperty(
-                            maximum_event_age_in_seconds=3600, maximum_retry_attempts=10
-                        ),
-                    )
-                ],
+                event_pattern=events.EventPattern(
+                    # Only AWS can publish events with this prefix.
+                    source=events.Match.prefix("aws."),
+                    detail_type=["AWS API Call via CloudTrail"],
+                    detail=build_detail_pattern(sources),
+                ),
+                targets=[target],
             )
+            override_logical_id(rule, logical_id)
             for queue in (self.queue, self._dead_letter_queue):
                 queue.add_to_resource_policy(_allow_rule_delivery(queue, rule, number))
         self._shared.key.add_to_resource_policy(
@@ -174,20 +179,13 @@ def list_event_sources(stacks: Sequence[WatchedStack]) -> list[str]:
     return sorted({get_event_source(name) for watched in stacks for name in get_resource_types(watched)})
 
 
-def build_event_pattern(sources: Sequence[str]) -> dict[str, object]:
-    """Build the EventBridge pattern for successful management writes in any account and region.
-
-    Only AWS can publish events whose source starts with `aws.`.
-    """
+def build_detail_pattern(sources: Sequence[str]) -> dict[str, object]:
+    """Build the `detail` pattern for successful management writes in any account and region."""
     return {
-        "source": [{"prefix": "aws."}],
-        "detail-type": ["AWS API Call via CloudTrail"],
-        "detail": {
-            "eventSource": list(sources),
-            "eventCategory": ["Management"],
-            "readOnly": [False],
-            "errorCode": [{"exists": False}],
-        },
+        "eventSource": list(sources),
+        "eventCategory": ["Management"],
+        "readOnly": [False],
+        "errorCode": [{"exists": False}],
     }
 
 
@@ -200,13 +198,13 @@ def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str
     return sorted({watched.revert_role_arn for watched in stacks if watched.revert_role_arn})
 
 
-def _allow_rule_delivery(queue: sqs.IQueue, rule: events.CfnRule, number: int) -> iam.PolicyStatement:
+def _allow_rule_delivery(queue: sqs.IQueue, rule: events.Rule, number: int) -> iam.PolicyStatement:
     return iam.PolicyStatement(
         sid=f"Events{number}",
         principals=[iam.ServicePrincipal("events.amazonaws.com")],
         actions=["sqs:SendMessage"],
         resources=[queue.queue_arn],
-        conditions={"ArnEquals": {"aws:SourceArn": rule.attr_arn}},
+        conditions={"ArnEquals": {"aws:SourceArn": rule.rule_arn}},
     )
 
 

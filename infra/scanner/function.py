@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from typing import Any
 
 import aws_cdk as cdk
+import jsii
 from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_lambda as lambda_
@@ -46,6 +48,18 @@ from infra.shared.context import (
     METRICS_NAMESPACE,
     FunctionResources,
 )
+from infra.shared.logical_ids import allocate_logical_id, override_logical_id
+
+
+@jsii.implements(lambda_.IDestination)
+class _QueueDestination:
+    """An SQS destination that, unlike the CDK's, adds no grants to the least-privilege role."""
+
+    def __init__(self, queue: sqs.IQueue) -> None:
+        self._queue = queue
+
+    def bind(self, *_: Any, **__: Any) -> lambda_.DestinationConfig:
+        return lambda_.DestinationConfig(destination=self._queue.queue_arn)
 
 
 class ScannerFunction(Construct):
@@ -179,16 +193,11 @@ class ScannerFunction(Construct):
         iam.Policy(self, "Parts", statements=[statement], roles=[self._role])
 
     def _add_failure_destination(self, failures: sqs.IQueue) -> None:
-        lambda_.CfnEventInvokeConfig(
-            self,
-            "Invocations",
-            function_name=self.function.function_name,
-            qualifier="$LATEST",
-            maximum_retry_attempts=0,
-            maximum_event_age_in_seconds=3600,
-            destination_config=lambda_.CfnEventInvokeConfig.DestinationConfigProperty(
-                on_failure=lambda_.CfnEventInvokeConfig.OnFailureProperty(destination=failures.queue_arn)
-            ),
+        self.function.configure_async_invoke(
+            retry_attempts=0, max_event_age=cdk.Duration.hours(1), on_failure=_QueueDestination(failures)
+        )
+        override_logical_id(
+            self.function.node.find_child("EventInvokeConfig"), allocate_logical_id(self, "Invocations")
         )
 
     def _suppress_redundant_dependency_lint(self) -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from infra.config.models import WatchedStack, load_config
-from infra.scanner.change_events import MAX_SOURCES_PER_RULE, build_event_pattern, list_event_sources
+from infra.scanner.change_events import MAX_SOURCES_PER_RULE, build_detail_pattern, list_event_sources
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.test_permissions import collect_actions, find_statement
 from tests.infra.test_template import find_by_prefix
@@ -41,11 +41,12 @@ def test_rule_matches_successful_writes_to_watched_types(example: SynthesizedApp
     assert rule["EventPattern"]["source"] == [{"prefix": "aws."}], "only AWS can publish this source"
 
 
-def test_pattern_fits_eventbridge_quota() -> None:
+def test_pattern_fits_eventbridge_quota(example: SynthesizedApp) -> None:
     sources = list_event_sources([WatchedStack(name="Shop", region="eu-central-1")])
     assert len(sources) > MAX_SOURCES_PER_RULE, "more than one rule is needed"
     longest = sorted(sources, key=len)[-MAX_SOURCES_PER_RULE:]
-    assert len(json.dumps(build_event_pattern(longest))) <= MAX_PATTERN_CHARS
+    pattern = find_by_prefix(example.find_resources("AWS::Events::Rule"), "ChangesRule1")["EventPattern"]
+    assert len(json.dumps(pattern | {"detail": build_detail_pattern(longest)})) <= MAX_PATTERN_CHARS
 
 
 def test_failed_events_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
