@@ -15,8 +15,12 @@ LOCK := $(CURDIR)/.venv/bin/uv pip compile --quiet --universal --python-version 
 # Twice the cores of a small machine: what runs on the emulator comes first, and waits more than it works.
 JOBS ?= 4
 PYTEST := $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder
-CONFIG ?= $(firstword $(wildcard infra/watched-stacks.toml) infra/watched-stacks.example.toml)
-CDK := cd infra && ../.tools/cdk --context config=$(abspath $(CONFIG))
+CONFIG ?= infra/watched-stacks.toml
+# `local` bundles the functions for the emulator. `make emulator` writes an environment that sets it.
+DRIFTWARDEN_TARGET ?= lambda
+# Without a configuration, `synth` and `bootstrap` use the example.
+CDK_CONFIG := $(if $(filter file,$(origin CONFIG)),$(firstword $(wildcard $(CONFIG)) infra/watched-stacks.example.toml),$(CONFIG))
+CDK := cd infra && ../.tools/cdk --context config=$(abspath $(CDK_CONFIG)) --context target=$(DRIFTWARDEN_TARGET)
 EVENT ?= events/scan-stack.json
 ARGS ?=
 
@@ -27,7 +31,7 @@ export PYTHONDONTWRITEBYTECODE :=
 AREA = $(filter tests/%,$(ARGS))
 DEMANDING = $(if $(AREA),$(filter tests/e2e% tests/faults% tests/infra%,$(AREA)),all)
 
-.PHONY: help setup demo test check lint types style dist bench synth bootstrap deploy invoke schemas lock clean
+.PHONY: help setup demo test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas lock clean
 
 help:
 	@echo 'make demo      watch it work: an AWS emulator, drift behind the state, alert, report (one to two minutes)'
@@ -39,7 +43,9 @@ help:
 	@echo 'make bench     benchmarks'
 	@echo 'make synth     CloudFormation template of infra/ into infra/cdk.out'
 	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
-	@echo 'make deploy    deploy infra/ as infra/watched-stacks.toml says; ARGS="-c target=local" for the emulator'
+	@echo 'make deploy    deploy infra/watched-stacks.toml (or CONFIG=FILE) and delete scanner stacks that are no longer needed'
+	@echo 'make destroy   delete the deployment; reports are retained'
+	@echo 'make emulator  start a local AWS emulator with sample stacks; make emulator-drift edits them'
 	@echo 'make invoke    run the scanner here: EVENT=events/scan-stack.json, with REPORTS_BUCKET and the others set'
 	@echo 'make schemas   generate again: the distilled CloudFormation schemas and ARN formats, the page of resource types, the JSON Schemas of reports, events and the approval gate'
 	@echo 'make lock      resolve the dependencies again (the only step that changes versions)'
@@ -107,8 +113,16 @@ bootstrap: .tools/.stamp
 	@$(CDK) bootstrap $(ARGS)
 
 deploy: .tools/.stamp
-	@test -f infra/watched-stacks.toml -o '$(origin CONFIG)' != file || { echo 'Say what to watch first: cp infra/watched-stacks.example.toml infra/watched-stacks.toml, then edit it.' >&2; exit 1; }
-	@$(CDK) deploy --all $(ARGS)
+	@$(PY) -m infra.manage deploy -c config=$(abspath $(CONFIG)) -c target=$(DRIFTWARDEN_TARGET) $(ARGS)
+
+destroy: .venv/.stamp
+	@$(PY) -m infra.manage destroy --config $(CONFIG) $(ARGS)
+
+emulator: setup
+	@exec $(PY) -m tests.e2e.sandbox serve
+
+emulator-drift: .venv/.stamp
+	@$(PY) -m tests.e2e.sandbox drift
 
 invoke: .venv/.stamp
 	@$(PY) .ci/invoke.py $(EVENT) $(ARGS)

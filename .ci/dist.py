@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import tomllib
 import zipfile
 from pathlib import Path
 from typing import Any, Final
@@ -34,6 +35,20 @@ sys.path.insert(0, str(functions))
 for handler in functions.glob("*/handler.py"):
     importlib.import_module(f"{handler.parent.name}.handler")
 """
+_CORE: Final = """
+import importlib, pathlib, pkgutil, subprocess, sys, botocore.session, driftwarden
+from driftwarden.resources.registry import list_types
+for module in pkgutil.walk_packages(driftwarden.__path__, "driftwarden."):
+    importlib.import_module(module.name)
+session = botocore.session.get_session()
+for spec in list_types():
+    for call in spec.calls:
+        session.get_service_model(call.service or spec.service).operation_model(call.operation)
+cli = pathlib.Path(sys.executable).with_name("driftwarden")
+for arguments, expected in (([], "Usage:"), (["--wrong"], "No such option"), (["types"], "AWS::SQS::Queue")):
+    result = subprocess.run([cli, *arguments], capture_output=True, text=True)
+    assert expected in result.stdout + result.stderr and "Traceback" not in result.stderr, result
+"""
 _APP: Final = """
 import pathlib, runpy, driftwarden
 runpy.run_path(str(pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk/examples/in_your_app.py"))
@@ -50,6 +65,8 @@ def stage(folder: Path) -> None:
     infra = ROOT / "infra"
     packages = [infra, *(marker.parent for marker in infra.glob("*/__init__.py"))]
     for source in (module for package in packages for module in package.glob("*.py")):
+        if source.name == "manage.py":
+            continue  # It needs the CDK CLI of a checkout.
         target = cdk / source.relative_to(infra)
         target.parent.mkdir(parents=True, exist_ok=True)
         text = source.read_text(encoding="utf-8")
@@ -118,13 +135,28 @@ def check_extras(wheel: Path) -> None:
             python = Path(scratch, "venv", "bin", "python")
             run(sys.executable, ROOT / ".ci" / "make_venv.py", python.parents[1])
             run(python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", f"{wheel}[{extra}]")
-            # Bundles are kept in the home folder.
-            variables = {
-                "HOME": scratch,
-                "CDK_OUTDIR": f"{scratch}/out",
-                "AWS_DEFAULT_REGION": "eu-central-1",
-            }
-            run(python, "-c", program, cwd=scratch, **variables)
+            run_program(python, program, scratch)
+
+
+def check_lowest_versions(wheel: Path) -> None:
+    """Run the CLI, the handlers and the example app with the lowest versions that the wheel allows."""
+    metadata = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    extras = metadata["optional-dependencies"]
+    # Naming them makes them direct requirements, which uv resolves to their lowest versions.
+    requirements = [*metadata["dependencies"], *extras["lambda"], *extras["infra"]]
+    uv = Path(sys.executable).with_name("uv")
+    with tempfile.TemporaryDirectory() as scratch:
+        python = Path(scratch, "venv", "bin", "python")
+        run(sys.executable, ROOT / ".ci" / "make_venv.py", python.parents[1])
+        run(uv, "pip", "install", "--python", python, "--resolution=lowest-direct", wheel, *requirements)
+        for program in (_CORE, _FUNCTIONS, _APP):
+            run_program(python, program, scratch)
+
+
+def run_program(python: Path, program: str, folder: str) -> None:
+    """Run Python code in `folder`, which is also its home, so that no cached bundle is used."""
+    variables = {"HOME": folder, "CDK_OUTDIR": f"{folder}/out", "AWS_DEFAULT_REGION": "eu-central-1"}
+    run(python, "-c", program, cwd=folder, **variables)
 
 
 def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
@@ -144,6 +176,7 @@ def main() -> None:
     check_contents(wheel, sdist)
     check_installed(wheel, sdist)
     check_extras(wheel)
+    check_lowest_versions(wheel)
     for distribution in (wheel, sdist):
         print(f"{distribution.relative_to(ROOT)}  {distribution.stat().st_size:,} bytes")
 

@@ -14,12 +14,13 @@ from cdk_nag import AwsSolutionsChecks
 
 from driftwarden.core.errors import ConfigurationError
 from infra.assets.bundling import LAMBDA_TARGET, LOCAL_TARGET
+from infra.config.layout import assign_scanner_stacks
 from infra.config.models import load_config
 from infra.stacks.fleets import FleetsStack
 from infra.stacks.main import DriftwardenStack
 from infra.stacks.member_account import add_member_template
 from infra.stacks.quotas import check_quotas
-from infra.stacks.scanners import ScannersStack, assign_scanner_stacks
+from infra.stacks.scanners import ScannersStack
 
 TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"

@@ -11,11 +11,10 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.config.cron import compute_max_interval
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.scanner import get_stack_id
 from infra.scanner.function import ScannerFunction, create_scan_count_metric
-from infra.scanner.schedule import compute_window_minutes, get_schedule_expression
+from infra.scanner.schedule import compute_scan_interval
 from infra.shared.context import METRICS_NAMESPACE
 
 MINUTES_PER_HOUR, MINUTES_PER_DAY = 60, 24 * 60
@@ -121,12 +120,6 @@ class DeploymentMonitoring(Construct):
             create_graph("Failed scans", 12, create_search_expression(functions, "Sum", 300)),
             create_graph("Waiting in the dead-letter queue", 12, queue_depth),
         )
-
-
-def compute_scan_interval(watched: WatchedStack, defaults: DeploymentDefaults) -> int:
-    """Return the maximum minutes between two scans of a stack, including the flexible time window."""
-    schedule = get_schedule_expression(watched, defaults)
-    return compute_max_interval(schedule) + compute_window_minutes(schedule, defaults)
 
 
 def compute_evaluation_periods(interval: int) -> tuple[int, int] | None:

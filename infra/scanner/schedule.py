@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
-import json
+from collections.abc import Callable
+from functools import partial
 from typing import Any, Protocol
 
+import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_scheduler as scheduler
+from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
+from driftwarden.fleet.deployment import ScanTarget, StackScanTarget
 from infra.config.cron import compute_max_interval
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.principals import allow_key_use, create_service_principal
+from infra.iam.scanner import get_stack_id, get_state_bucket_name
 from infra.shared.context import DeploymentResources
+from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
 
 class SchedulerRole(Construct):
@@ -45,16 +51,31 @@ class ScanSchedule(Construct):
         scheduler_role: SchedulerRole,
     ) -> None:
         super().__init__(scope, construct_id)
+        defaults = shared.defaults
+        event = build_scan_event(watched, defaults)
         create_schedule(
             self,
             "Schedule",
             description=f"Scans {watched.name} in {watched.region}",
             settings=watched,
             shared=shared,
-            arn=scanner.function_arn,
-            input_json=json.dumps(build_scan_event(watched, shared.defaults)),
+            create_target=partial(targets.LambdaInvoke, scanner),
+            event=event,
             role=scheduler_role.grant_invoke(scanner),
         )
+        target = StackScanTarget(
+            name=watched.name,
+            arn=scanner.function_arn,
+            interval_minutes=compute_scan_interval(watched, defaults),
+            uses_event_history=watched.attribution or (watched.revert and defaults.four_eyes),
+            account=get_stack_id(watched).account,
+            region=watched.region,
+            state_bucket=get_state_bucket_name(watched, defaults),
+            state_prefix=watched.state_prefix or defaults.state_prefix,
+            event=event,
+            watch_events=watched.watch_events,
+        )
+        publish_scan_target(self, target)
 
 
 class ScheduleSettings(Protocol):
@@ -91,32 +112,33 @@ def create_schedule(
     description: str,
     settings: ScheduleSettings,
     shared: DeploymentResources,
-    arn: str,
-    input_json: str,
+    create_target: Callable[..., scheduler.IScheduleTarget],
+    event: dict[str, Any],
     role: iam.Role,
 ) -> None:
-    """Create a recurring schedule that invokes `arn` with `input_json`."""
+    """Create a recurring schedule that sends `event`. `create_target` takes `ScheduleTargetBaseProps`."""
     defaults = shared.defaults
     schedule_expression = get_schedule_expression(settings, defaults)
-    schedule = scheduler.CfnSchedule(
+    window = compute_window_minutes(schedule_expression, defaults)
+    logical_id = allocate_logical_id(scope, construct_id)
+    schedule = scheduler.Schedule(
         scope,
         construct_id,
         description=description,
-        schedule_expression=schedule_expression,
-        schedule_expression_timezone=settings.timezone or defaults.timezone,
-        flexible_time_window=build_flexible_window(schedule_expression, defaults),
-        target=scheduler.CfnSchedule.TargetProperty(
-            arn=arn,
-            role_arn=role.role_arn,
-            input=input_json,
-            dead_letter_config=scheduler.CfnSchedule.DeadLetterConfigProperty(
-                arn=shared.dead_letter_queue.queue_arn
-            ),
-            retry_policy=scheduler.CfnSchedule.RetryPolicyProperty(
-                maximum_event_age_in_seconds=3600, maximum_retry_attempts=3
-            ),
+        schedule=scheduler.ScheduleExpression.expression(
+            schedule_expression, cdk.TimeZone.of(settings.timezone or defaults.timezone)
+        ),
+        time_window=scheduler.TimeWindow.flexible(cdk.Duration.minutes(window)) if window else None,
+        target=create_target(
+            # The CDK's own grant would also cover every version and alias of a function.
+            role=role.without_policy_updates(),
+            input=scheduler.ScheduleTargetInput.from_object(event),
+            dead_letter_queue=shared.dead_letter_queue,
+            max_event_age=cdk.Duration.hours(1),
+            retry_attempts=3,
         ),
     )
+    override_logical_id(schedule, logical_id)
     # Otherwise the first invocation can happen before the role has its policy.
     schedule.node.add_dependency(role.node.find_child("DefaultPolicy"))
 
@@ -146,13 +168,14 @@ def compute_window_minutes(schedule: str, defaults: DeploymentDefaults) -> int:
     return min(defaults.flexible_window_minutes, compute_max_interval(schedule) // 2)
 
 
-def build_flexible_window(
-    schedule: str, defaults: DeploymentDefaults
-) -> scheduler.CfnSchedule.FlexibleTimeWindowProperty:
-    """Build the `FlexibleTimeWindow` property for a schedule expression."""
-    minutes = compute_window_minutes(schedule, defaults)
-    if not minutes:
-        return scheduler.CfnSchedule.FlexibleTimeWindowProperty(mode="OFF")
-    return scheduler.CfnSchedule.FlexibleTimeWindowProperty(
-        mode="FLEXIBLE", maximum_window_in_minutes=minutes
-    )
+def compute_scan_interval(settings: ScheduleSettings, defaults: DeploymentDefaults) -> int:
+    """Return the maximum minutes between two scans, including the flexible time window."""
+    schedule = get_schedule_expression(settings, defaults)
+    return compute_max_interval(schedule) + compute_window_minutes(schedule, defaults)
+
+
+def publish_scan_target(scope: Construct, target: ScanTarget) -> None:
+    """Add the stack output from which `driftwarden scan` and `driftwarden doctor` learn about a schedule."""
+    value = cdk.Stack.of(scope).to_json_string(target.model_dump(exclude_defaults=True))
+    output = cdk.CfnOutput(scope, f"Target-{target.name}", value=value)
+    output.override_logical_id(f"{type(target).__name__}{output.node.addr[-12:]}")

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 import aws_cdk as cdk
 from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_iam as iam
+from aws_cdk import aws_scheduler_targets as targets
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
+from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.reports.storage.keys import FLEETS, RUNS
 from infra.config.cron import compute_max_interval
+from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet
 from infra.iam.fleet_reader import create_read_policies, grant_account_read, grant_security_hub_import
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
@@ -30,7 +34,13 @@ from infra.scanner.monitoring import (
     create_missed_scan_alarm,
     create_search_expression,
 )
-from infra.scanner.schedule import create_schedule, create_scheduler_role, get_schedule_expression
+from infra.scanner.schedule import (
+    compute_scan_interval,
+    create_schedule,
+    create_scheduler_role,
+    get_schedule_expression,
+    publish_scan_target,
+)
 from infra.shared.context import METRICS_NAMESPACE, FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
@@ -60,7 +70,7 @@ class FleetsStack(DeploymentStack):
     def __init__(self, scope: cdk.App, *, config: DeploymentConfig, shared: DriftwardenStack) -> None:
         super().__init__(
             scope,
-            f"{config.defaults.deployment}-fleets",
+            get_fleets_stack_name(config),
             defaults=config.defaults,
             description="Driftwarden: fleet discovery and scanning",
         )
@@ -334,10 +344,17 @@ class FleetInfrastructure(Construct):
             description=f"Scans the stacks of fleet {fleet.name}",
             settings=fleet,
             shared=self._shared,
-            arn=machine.state_machine_arn,
-            input_json="{}",
+            create_target=partial(targets.StepFunctionsStartExecution, machine),
+            event={},
             role=role,
         )
+        target = FleetScanTarget(
+            name=fleet.name,
+            arn=machine.state_machine_arn,
+            interval_minutes=compute_scan_interval(fleet, self._shared.defaults),
+            uses_event_history=fleet.attribution,
+        )
+        publish_scan_target(self, target)
 
     def _suppress_nag_findings(self) -> None:
         reason = "Stacks are discovered at run time. Each pattern covers one document type."

@@ -5,6 +5,7 @@ from __future__ import annotations
 import aws_cdk as cdk
 from constructs import Construct
 
+from driftwarden.fleet.deployment import ALERTS_OUTPUT, REPORTS_OUTPUT
 from infra.approval.construct import ApprovalWorkflow
 from infra.assets.bundling import BuildTarget
 from infra.config.models import DeploymentConfig
@@ -54,6 +55,8 @@ def create_deployment_resources(
     if config.uses_chat:
         chat = ChatTopic(scope, "Chat", key=key, defaults=defaults).topic
         cdk.CfnOutput(scope, "ChatTopicArn", value=chat.topic_arn)
+    cdk.CfnOutput(scope, REPORTS_OUTPUT, key=REPORTS_OUTPUT, value=common.reports.bucket_name)
+    cdk.CfnOutput(scope, ALERTS_OUTPUT, key=ALERTS_OUTPUT, value=common.alerts.topic_arn)
     return common
 
 
@@ -71,7 +74,7 @@ class DriftwardenStack(DeploymentStack):
         self.common = create_deployment_resources(self, config, target)
         self.exported_arns = self._export_arns()
         """ARNs imported by the other stacks. These resources must never be replaced."""
-        self._add_outputs()
+        cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
         revertible = [watched for watched in config.stacks if watched.revert]
         if not revertible and not config.event_watched_stacks:
             return
@@ -112,11 +115,6 @@ class DriftwardenStack(DeploymentStack):
         return {
             name: self.export_value(arn, name=f"{self.stack_name}:{name}Arn") for name, arn in arns.items()
         }
-
-    def _add_outputs(self) -> None:
-        cdk.CfnOutput(self, "ReportsBucket", value=self.common.reports.bucket_name)
-        cdk.CfnOutput(self, "AlertsTopicArn", value=self.common.alerts.topic_arn)
-        cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
 
     def _add_gate_outputs(self, gate: ApprovalWorkflow) -> None:
         cdk.CfnOutput(self, "RevertStateMachineArn", value=gate.revert.state_machine_arn)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Sequence
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
+from infra.config.layout import get_scanner_stack_name
 from infra.config.models import DeploymentConfig, WatchedStack
 from infra.iam.nag import suppress_all_resources
 from infra.iam.scanner import (
@@ -23,20 +23,6 @@ from infra.scanner.schedule import ScanSchedule, SchedulerRole
 from infra.shared.context import FunctionResources
 from infra.stacks.base import DeploymentStack, add_code_assets
 from infra.stacks.main import DriftwardenStack
-
-
-def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedStack]]:
-    """Group watched stacks by the number of the CloudFormation stack that holds their scanner.
-
-    The number is a hash of account, region and name, so scanners move only when `scanner_stacks` changes.
-    """
-    assignments: dict[int, list[WatchedStack]] = {}
-    for watched in config.stacks:
-        digest = hashlib.sha256("\n".join(watched.identity).encode()).digest()
-        assignments.setdefault(int.from_bytes(digest[:8]) % config.defaults.scanner_stacks + 1, []).append(
-            watched
-        )
-    return dict(sorted(assignments.items()))
 
 
 class ScannerGroup:
@@ -109,7 +95,7 @@ class ScannersStack(DeploymentStack):
     ) -> None:
         super().__init__(
             scope,
-            f"{config.defaults.deployment}-scanners-{number}",
+            get_scanner_stack_name(config, number),
             defaults=config.defaults,
             description="Driftwarden: scanners",
         )

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
+from infra.config.layout import assign_scanner_stacks
 from infra.config.models import DeploymentConfig, load_config
 from infra.stacks.quotas import check_quotas, render_with_placeholders
-from infra.stacks.scanners import assign_scanner_stacks
 from tests.infra import sizes
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.sizes import build_config

@@ -306,3 +306,38 @@ def test_key_use_requires_via_service_or_snapshot_context(
                 if "kms:Decrypt" in json.dumps(statement.get("Action", "")):
                     condition_keys = statement["Condition"]["StringEquals"].keys()
                     assert "kms:ViaService" in condition_keys or condition_keys == purpose
+
+
+@pytest.fixture(scope="module")
+def member_defaults(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
+    """One revertible stack in a member account, with default settings."""
+    config = tmp_path_factory.mktemp("defaults") / "config.toml"
+    role = "arn:aws:iam::444455556666:role"
+    config.write_text(
+        f'[[stacks]]\nname = "Shop"\nregion = "us-east-1"\nrole_arn = "{role}/reader"\n'
+        f'revert = true\nrevert_role_arn = "{role}/writer"\n'
+    )
+    return synthesize(config, config.with_name("out"))
+
+
+def test_scanner_and_gate_use_the_state_bucket_of_the_member_account(member_defaults: SynthesizedApp) -> None:
+    functions = member_defaults.find_resources("AWS::Lambda::Function")
+    scanner, planner = (
+        find_by_prefix(functions, name)["Environment"]["Variables"] for name in ("ScanShop", "GatePlan")
+    )
+    assert scanner["STATE_BUCKET"] == "cdkd-state-444455556666"
+    assert (
+        json.loads(planner["REVERTIBLE_STACKS"])["us-east-1/Shop"]["stateBucket"] == scanner["STATE_BUCKET"]
+    )
+
+
+def test_defaults_detect_a_dead_scanner_without_custom_metrics(member_defaults: SynthesizedApp) -> None:
+    scanner = find_by_prefix(member_defaults.find_resources("AWS::Lambda::Function"), "ScanShop")
+    assert scanner["Environment"]["Variables"]["METRICS"] == "none"
+    alarms = {
+        (alarm["Namespace"], alarm["MetricName"]): alarm
+        for key, alarm in member_defaults.find_resources("AWS::CloudWatch::Alarm").items()
+        if key.startswith("AlarmsShop")
+    }
+    assert set(alarms) == {("AWS/Lambda", "Errors"), ("AWS/Lambda", "Invocations")}
+    assert alarms["AWS/Lambda", "Invocations"]["InsufficientDataActions"]

@@ -209,7 +209,9 @@ class Clients:
         # Imported lazily, so that offline commands do not load boto3.
         from driftwarden.aws.sessions import assume_role, create_session
 
-        session = create_session(region=self._region, profile=self._profile)
+        # boto3 reads only AWS_DEFAULT_REGION; cdkd, the CDK and the AWS CLI prefer AWS_REGION.
+        region = self._region or os.environ.get("AWS_REGION") or None
+        session = create_session(region=region, profile=self._profile)
         if not self._role_arn:
             return session
         options = {

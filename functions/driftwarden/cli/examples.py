@@ -12,6 +12,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "": ("driftwarden drift Shop", "driftwarden drift --all --json", "driftwarden drift Shop --revert"),
     "compare": ("driftwarden compare --jsonl < cases.jsonl",),
     "completion": ("driftwarden completion bash >> ~/.bashrc",),
+    "doctor": ("driftwarden doctor", "driftwarden doctor --deployment Staging --json"),
     "drift": (
         "driftwarden drift 'Shop-*' Billing",
         "driftwarden drift --all --format sarif -o drift.sarif --fail-on high",
@@ -22,6 +23,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "explain": ("driftwarden explain Shop Orders --who",),
     "history": ("driftwarden history Shop --reports-bucket my-reports",),
     "index": ("driftwarden index -o index.html",),
+    "init": ("driftwarden init --subscribe ops@example.com",),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "read": ("driftwarden read Shop Orders",),
     "revert": ("driftwarden revert request Shop --reason 'undo the hotfix'",),
@@ -33,6 +35,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "revert reject": ("driftwarden revert reject PLAN_ID --reason 'intended change'",),
     "revert request": ("driftwarden revert request Shop --reason 'undo the hotfix'",),
     "revert show": ("driftwarden revert show PLAN_ID",),
+    "scan": ("driftwarden scan", "driftwarden scan Shop --json"),
     "stacks": ("driftwarden stacks 'Shop-*'",),
     "types": ("driftwarden types AWS::SQS::Queue",),
 }

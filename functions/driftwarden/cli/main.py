@@ -15,6 +15,7 @@ import click
 
 from driftwarden.cli.commands.session import FAILED, StackSelection, load_ignore_rules
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
+from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_help_examples, completion
 from driftwarden.cli.options import (
     connection_options,
@@ -92,7 +93,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by cdkd."""
 
 
-for command in (revert, history, explain, index, types, completion):
+for command in (init, scan, doctor, revert, history, explain, index, types, completion):
     program.add_command(command)
 
 

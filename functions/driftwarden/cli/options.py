@@ -79,6 +79,17 @@ connection_options = _combine_options(
     click.option("--verbose", is_flag=True, help="Print debug lines."),
 )
 
+deployment_options = _combine_options(
+    click.option(
+        "--deployment",
+        default="Driftwarden",
+        show_default=True,
+        help="CloudFormation stack of the deployment.",
+    ),
+    click.option("--profile", help="AWS profile."),
+    json_option,
+)
+
 _OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
 
 detection_options = _combine_options(

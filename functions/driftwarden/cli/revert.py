@@ -2,34 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.options import deployment_options
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
     from driftwarden.remediation.approval.client import ApprovalClient
-
-F = TypeVar("F", bound=Callable[..., Any])
-
-
-def _add_connection_options(function: F) -> F:
-    for option in (
-        click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout."),
-        click.option("--profile", help="AWS profile."),
-        click.option(
-            "--deployment",
-            default="Driftwarden",
-            show_default=True,
-            help="CloudFormation stack of the deployment.",
-        ),
-    ):
-        function = option(function)
-    return function
 
 
 reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
@@ -44,7 +27,7 @@ def revert() -> None:
 @click.argument("stack")
 @click.option("--stack-region", metavar="REGION", help="The stack's region; the deployment's by default.")
 @reason_option
-@_add_connection_options
+@deployment_options
 @click.pass_obj
 def request(
     redactor: Redactor, /, *, stack: str, stack_region: str | None, reason: str, **options: Any
@@ -69,7 +52,7 @@ def request(
 
 @revert.command()
 @click.argument("plan_id")
-@_add_connection_options
+@deployment_options
 @click.pass_obj
 def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     """Print a plan and its status."""
@@ -105,7 +88,7 @@ def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
 @click.option("--only-removals", is_flag=True, help="Approve the removals only; revert nothing.")
 @click.option("--digest", help="Repeat the plan id; required if the notification omitted warnings.")
 @reason_option
-@_add_connection_options
+@deployment_options
 @click.pass_obj
 def approve(
     redactor: Redactor,
@@ -148,7 +131,7 @@ def approve(
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@_add_connection_options
+@deployment_options
 @click.pass_obj
 def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Cancel a pending revert request."""
@@ -164,7 +147,7 @@ def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@_add_connection_options
+@deployment_options
 @click.pass_obj
 def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Reject an entire plan."""

@@ -1,0 +1,254 @@
+"""The `doctor` command: read-only checks of a deployment."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final, Literal
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
+from driftwarden.cli.commands.session import FAILED
+from driftwarden.cli.console import ConsoleOutput
+from driftwarden.core.errors import ConfigurationError, DriftwardenError
+from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.fleet.deployment import (
+    ALERTS_OUTPUT,
+    Deployment,
+    FleetScanTarget,
+    ScanTarget,
+    StackScanTarget,
+    find_deployment,
+    translate_aws_errors,
+)
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.latest import load_latest_reports
+from driftwarden.state.store import StateStore
+
+_DENIAL: Final = re.compile(
+    rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"
+)
+_STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
+_MAX_LISTED_DENIALS: Final = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """The result of one check. `fix` is empty if it passed."""
+
+    status: Literal["ok", "warn", "fail"]
+    check: str
+    message: str
+    fix: str = ""
+
+
+def print_checks(checks: Iterable[Check], out: ConsoleOutput) -> int:
+    """Print one line per check, or `{ok, checks}` as JSON. Return 1 if any check failed, otherwise 0."""
+    results = list(checks)
+    passed = all(result.status != "fail" for result in results)
+    if out.json:
+        out.print_json({"ok": passed, "checks": [asdict(result) for result in results]})
+    else:
+        out.print_lines(map(_format_check, results))
+    return 0 if passed else FAILED
+
+
+def _format_check(result: Check) -> StyledLine:
+    text = f"{result.status.upper():4}  {result.check}: {result.message}"
+    if result.status == "ok":
+        return StyledLine(text)
+    return StyledLine(f"{text} Fix: {result.fix}", "bad" if result.status == "fail" else "warn")
+
+
+def run_checks(clients: Clients, name: str) -> Iterator[Check]:
+    """Check the deployment `name`. A check that cannot run fails without stopping independent ones."""
+    try:
+        yield Check("ok", "credentials", f"Account {clients.account_id}, region {clients.region}.")
+    except ConfigurationError as error:
+        yield _build_failure("credentials", str(error))
+        return
+    yield from _catch_errors("deployment", _check_deployment(clients, name))
+
+
+def _catch_errors(name: str, checks: Iterator[Check]) -> Iterator[Check]:
+    try:
+        with translate_aws_errors("run this check"):
+            yield from checks
+    except DriftwardenError as error:
+        yield _build_failure(name, str(error))
+
+
+def _build_failure(name: str, error: str) -> Check:
+    """Split an error message, whose last sentence says what to do."""
+    message, _, fix = error.rpartition(". ")
+    return Check("fail", name, f"{message}." if message else error, fix if message else "Correct this error.")
+
+
+def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
+    deployment = find_deployment(clients, name)
+    scanners, fleets = deployment.list_targets(StackScanTarget), deployment.list_targets(FleetScanTarget)
+    if unstable := [stack for stack in deployment.stacks if stack.status not in _STABLE_STATUSES]:
+        statuses = " ".join(f"{stack.name} is {stack.status}." for stack in unstable)
+        yield Check("fail", "deployment", statuses, "Check the stack's events, then run `make deploy`.")
+    elif not scanners and not fleets:
+        yield Check("fail", "deployment", f"{name} has no scanners.", "Run `make deploy`.")
+    else:
+        yield Check(
+            "ok", "deployment", f"{name} watches {len(scanners)} stack(s) and {len(fleets)} fleet(s)."
+        )
+    # Buckets in other accounts admit only the scanner, so its last scan is the check for those.
+    local = [scanner for scanner in scanners if scanner.account == clients.account_id]
+    for location in sorted({(scanner.state_bucket, scanner.state_prefix) for scanner in local}):
+        stacks = [scanner for scanner in local if (scanner.state_bucket, scanner.state_prefix) == location]
+        yield from _catch_errors("state bucket", _check_state_bucket(clients, *location, stacks))
+    yield from _catch_errors(
+        "last scan", _check_scans(deployment, {scanner.stack_id: scanner for scanner in scanners})
+    )
+    for fleet in fleets:
+        yield from _catch_errors(f"fleet {fleet.name}", _check_fleet(deployment, fleet))
+    yield from _catch_errors("subscriptions", _check_subscriptions(deployment))
+    if any(target.uses_event_history for target in (*scanners, *fleets)):
+        yield from _catch_errors("CloudTrail event history", _check_event_history(clients))
+    if event_driven := [scanner for scanner in scanners if scanner.watch_events]:
+        yield from _catch_errors("CloudTrail trail", _check_trail(clients, event_driven))
+
+
+def _check_state_bucket(
+    clients: Clients, bucket: str, prefix: str, scanners: Sequence[StackScanTarget]
+) -> Iterator[Check]:
+    recorded = set(StateStore(clients, bucket=bucket, prefix=prefix).list_stacks())
+    missing = ", ".join(
+        f"{scanner.name} ({scanner.region})"
+        for scanner in scanners
+        if not recorded & {StackRef(scanner.name, scanner.region), StackRef(scanner.name, "")}
+    )
+    if missing:
+        fix = "Correct or remove the [[stacks]] table, then run `make deploy`."
+        yield Check("fail", "state bucket", f"s3://{bucket}/{prefix} has no state for {missing}.", fix)
+    else:
+        yield Check("ok", "state bucket", f"s3://{bucket}/{prefix} has the state of each watched stack.")
+
+
+def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Check]:
+    name, inventory = f"fleet {fleet.name}", fleet.load_inventory(deployment.reports)
+    if inventory is None:
+        yield Check(
+            "fail", name, "No run was found.", f"Run `{deployment.format_command('scan', fleet.name)}`."
+        )
+        return
+    if inventory.gaps:
+        yield from (_build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
+    elif inventory.members:
+        yield Check("ok", name, f"Its state buckets have {len(inventory.members)} stack(s).")
+    else:
+        yield Check("warn", name, "It has no stacks.", "Check `include`, `regions` and `state_prefix`.")
+    yield from _check_scans(deployment, {member.stack_id: fleet for member in inventory.members})
+
+
+def _check_scans(deployment: Deployment, targets: Mapping[StackId, ScanTarget]) -> Iterator[Check]:
+    for stack, report in zip(targets, load_latest_reports(deployment.reports, targets), strict=True):
+        account = "" if stack.account == deployment.clients.account_id else f", {stack.account}"
+        label = f"{stack.name} ({stack.region}{account})"
+        command = deployment.format_command("scan", targets[stack].name)
+        yield _check_last_scan(f"last scan of {label}", report, targets[stack].interval_minutes, command)
+        if report and not report.error:
+            yield _check_permissions(f"permissions for {label}", report, command)
+
+
+def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int, command: str) -> Check:
+    if report is None:
+        return Check("fail", name, "No readable report was found.", f"Run `{command}`.")
+    if report.error:
+        return _build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
+    if datetime.now(UTC) - parse_timestamp(report.finished_at) > 2 * timedelta(minutes=interval_minutes):
+        fix = f"Check that its schedule is enabled, then run `{command}`."
+        return Check("fail", name, f"{report.finished_at}, more than two schedule intervals ago.", fix)
+    summary = report.summary
+    message = f"{report.finished_at}, {summary.checked} of {summary.resources} resources fully checked."
+    if report.exit_status == INCOMPLETE:
+        return Check("warn", name, message, f"Run `{command}` to see the reasons.")
+    return Check("ok", name, message)
+
+
+def _check_permissions(name: str, report: ScanReport, command: str) -> Check:
+    """Use the denials in the last scan, which reflect SCPs, boundaries and resource policies too."""
+    denied = [entry for entry in report.reasons if _DENIAL.search(entry.reason)]
+    if not denied:
+        return Check("ok", name, "No read was denied in the last scan.")
+    advice = " ".join(f"{entry.logical_id}: {entry.reason}" for entry in denied[:_MAX_LISTED_DENIALS])
+    more = f" `{command}` lists the others." if len(denied) > _MAX_LISTED_DENIALS else ""
+    return Check("fail", name, f"Reads of {len(denied)} resource(s) were denied.", advice + more)
+
+
+def _check_subscriptions(deployment: Deployment) -> Iterator[Check]:
+    paginator = deployment.clients.get_paginator("sns", "list_subscriptions_by_topic")
+    total = 0
+    for topic in deployment.list_resources("AWS::SNS::Topic"):
+        subscriptions = [
+            entry
+            for page in paginator.paginate(TopicArn=topic)
+            for entry in page["Subscriptions"]
+            if entry["SubscriptionArn"] != "Deleted"
+        ]
+        total += len(subscriptions)
+        is_alerts = topic == deployment.get_output(ALERTS_OUTPUT)
+        name = f"subscriptions to {'alerts' if is_alerts else topic.rpartition(':')[2]}"
+        if pending := [entry for entry in subscriptions if not entry["SubscriptionArn"].startswith("arn:")]:
+            endpoints = ", ".join(map(_describe_endpoint, pending))
+            yield Check(
+                "fail", name, f"Not confirmed: {endpoints}.", "Open the confirmation link that SNS sent."
+            )
+        elif not subscriptions:
+            fix = (
+                "Set alert_subscriptions, then run `make deploy`." if is_alerts else f"Subscribe to {topic}."
+            )
+            yield Check("warn", name, "No subscriber.", fix)
+        else:
+            yield Check("ok", name, f"{len(subscriptions)} confirmed.")
+    if (lost := len(deployment.list_resources("AWS::SNS::Subscription")) - total) > 0:
+        message = f"{lost} configured subscription(s) expired unconfirmed or were cancelled."
+        yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
+
+
+def _describe_endpoint(subscription: Mapping[str, str]) -> str:
+    """Omit the credentials and path of a URL, because a webhook's path is its secret."""
+    return re.sub(r"^(https?://)(?:[^/]*@)?([^/?#]*).*", r"\1\2", subscription["Endpoint"])
+
+
+def _check_event_history(clients: Clients) -> Iterator[Check]:
+    clients.retrying_client("cloudtrail").lookup_events(MaxResults=1)
+    yield Check("ok", "CloudTrail event history", "Available. Attribution and four-eyes need no trail.")
+
+
+def _check_trail(clients: Clients, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
+    name = "CloudTrail trail"
+    trails = clients.retrying_client("cloudtrail").describe_trails(includeShadowTrails=True)["trailList"]
+    if active := next((trail for trail in trails if _logs_write_events(clients, trail)), None):
+        yield Check("ok", name, f"{active['Name']} logs write management events in {clients.region}.")
+    else:
+        message = f"No trail logs write management events in {clients.region}."
+        yield Check("fail", name, message, "Create or start such a trail, or remove watch_events.")
+    locations = {(scanner.account, scanner.region) for scanner in scanners}
+    for account, region in sorted(locations - {(clients.account_id, clients.region)}):
+        fix = f"Make sure that a trail and a rule there forward them to the default bus in {clients.region}."
+        yield Check("warn", name, f"Events from {region} of account {account} were not checked.", fix)
+
+
+def _logs_write_events(clients: Clients, trail: Mapping[str, Any]) -> bool:
+    client = clients.retrying_client("cloudtrail", trail.get("HomeRegion"))
+    if not client.get_trail_status(Name=trail["TrailARN"])["IsLogging"]:
+        return False
+    response = client.get_event_selectors(TrailName=trail["TrailARN"])
+    for advanced in response.get("AdvancedEventSelectors", []):
+        fields = {field["Field"]: field.get("Equals", []) for field in advanced["FieldSelectors"]}
+        if "Management" in fields.get("eventCategory", []) and fields.get("readOnly") != ["true"]:
+            return True
+    return any(
+        selector.get("IncludeManagementEvents", True) and selector.get("ReadWriteType") != "ReadOnly"
+        for selector in response.get("EventSelectors", [])
+    )

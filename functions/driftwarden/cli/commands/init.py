@@ -1,0 +1,156 @@
+"""The `init` command: derive a deployment configuration from the state bucket."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.cli.commands.session import CommandSession, StackSelection, load_states, resolve_stack_refs
+from driftwarden.core.errors import UsageError
+from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.settings import SUBSCRIBER_FORMAT
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.secrets.permissions import SecretRead, get_required_reads
+from driftwarden.secrets.references import SECRETS_MANAGER
+from driftwarden.state.keys import DEFAULT_PREFIX
+
+_HEADER: Final = """# Written by `driftwarden init`. All settings: docs/configuration.md
+# Review `secrets`: the stack's scanner may read those values to compare the properties that use them."""
+
+
+def write_config(
+    session: CommandSession, selection: StackSelection, path: Path, *, prefix: str, subscribers: Sequence[str]
+) -> None:
+    """Create the configuration file. A secret or key that cannot be described becomes a warning.
+
+    Raises:
+        UsageError: The file exists, a subscriber is invalid or no stack matches.
+        StateError: The state bucket cannot be listed.
+    """
+    if path.exists():
+        raise UsageError(f"{path} already exists and was not changed. Name another file with --output.")
+    for subscriber in subscribers:
+        try:
+            SUBSCRIBER_FORMAT.validate(subscriber)
+        except ValueError as error:
+            raise UsageError(f"--subscribe: {error}.") from error
+    groups = _load_stack_groups(session, selection)
+    bucket = session.store.bucket.name
+    defaults = {
+        "schedule": "rate(1 hour)",
+        "alert_subscriptions": list(dict.fromkeys(subscribers)),
+        "state_bucket": "" if bucket == f"cdkd-state-{session.clients.account_id}" else bucket,
+        "state_prefix": "" if prefix == DEFAULT_PREFIX else prefix,
+        "state_kms_key_arn": _find_state_key(session),
+    }
+    tables = [_format_table("[[stacks]]", _build_stack_table(session, *group)) for group in groups.items()]
+    with path.open("x", encoding="utf-8") as file:
+        file.write("\n\n".join([_HEADER, _format_table("[defaults]", defaults), *tables]) + "\n")
+    if not subscribers:
+        session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
+    option = "" if path == Path("infra/watched-stacks.toml") else f" CONFIG={path}"
+    session.out.print_line(
+        f"Wrote {path} with {len(groups)} stack(s). Review it, then run: make deploy{option}"
+    )
+
+
+def _load_stack_groups(
+    session: CommandSession, selection: StackSelection
+) -> dict[StackRef, list[StackState]]:
+    """Map each outermost selected stack to its state and that of its nested stacks, which share a scanner."""
+    selected = sorted(resolve_stack_refs(session, selection), key=lambda ref: (ref.name, ref.region))
+    if not selected:
+        raise UsageError(f"The state bucket {session.store.bucket.name} has no stacks. Check --state-prefix.")
+    roots = {
+        ref: root
+        for ref in session.store.list_stacks()
+        for root in reversed(selected)
+        if ref.region == root.region and f"{ref.name}~".startswith(f"{root.name}~")
+    }
+    groups: dict[StackRef, list[StackState]] = {root: [] for root in roots.values()}
+    for ref, state in zip(roots, load_states(session, list(roots), raise_errors=False), strict=True):
+        if isinstance(state, StackState):
+            groups[roots[ref]].append(state)
+        else:
+            session.out.warn(f"The secrets of {ref.name} are not listed. {state.findings[0].reason}")
+    return groups
+
+
+def _build_stack_table(
+    session: CommandSession, ref: StackRef, states: Sequence[StackState]
+) -> dict[str, Sequence[str]]:
+    secrets, keys = set(), set()
+    for read in sorted({read for state in states for read in get_required_reads(state)}):
+        with _warn_on_failure(session, read.name, f"`secrets` of stack {ref.name}"):
+            arn, key_id = _describe_secret(session.clients, read)
+            secrets.add(arn)
+            with _warn_on_failure(session, f"KMS key {key_id}", f"`secret_kms_key_arns` of stack {ref.name}"):
+                keys.add(_find_customer_key(session.clients, key_id, read.region))
+    return {
+        "name": ref.name,
+        "region": ref.region or session.clients.region,
+        "secrets": sorted(secrets),
+        "secret_kms_key_arns": sorted(keys - {""}),
+    }
+
+
+def _describe_secret(clients: Clients, read: SecretRead) -> tuple[str, str]:
+    """Return the ARN and the KMS key id, if any, of a secret or parameter."""
+    if read.service == SECRETS_MANAGER:
+        secret = clients.retrying_client("secretsmanager", read.region).describe_secret(SecretId=read.name)
+        return secret["ARN"], secret.get("KmsKeyId", "")
+    if read.name.startswith("arn:"):
+        return read.name, ""
+    name = read.name.partition(":")[0]
+    pages = clients.get_paginator("ssm", "describe_parameters", read.region).paginate(
+        ParameterFilters=[{"Key": "Name", "Option": "Equals", "Values": [name]}]
+    )
+    key_id = next((entry.get("KeyId", "") for page in pages for entry in page["Parameters"]), "")
+    partition = clients.retrying_client("ssm", read.region).meta.partition
+    return f"arn:{partition}:ssm:{read.region}:{clients.account_id}:parameter/{name.lstrip('/')}", key_id
+
+
+def _find_state_key(session: CommandSession) -> str:
+    bucket = session.store.bucket
+    with _warn_on_failure(session, "the state bucket's KMS key", "`state_kms_key_arn`, if there is one"):
+        response = session.clients.retrying_client("s3", bucket.region).get_bucket_encryption(
+            Bucket=bucket.name, ExpectedBucketOwner=session.clients.account_id
+        )
+        for rule in response["ServerSideEncryptionConfiguration"]["Rules"]:
+            if default := rule.get("ApplyServerSideEncryptionByDefault"):
+                return _find_customer_key(session.clients, default.get("KMSMasterKeyID", ""), bucket.region)
+    return ""
+
+
+def _find_customer_key(clients: Clients, key_id: str, region: str) -> str:
+    """Resolve a key id or alias to an ARN. Return "" for AWS managed keys, which need no grant."""
+    if not key_id or "alias/aws/" in key_id:
+        return ""
+    key = clients.retrying_client("kms", region).describe_key(KeyId=key_id)["KeyMetadata"]
+    return key["Arn"] if key["KeyManager"] == "CUSTOMER" else ""
+
+
+@contextmanager
+def _warn_on_failure(session: CommandSession, subject: str, setting: str) -> Iterator[None]:
+    try:
+        yield
+    except AWS_ERRORS as error:
+        if get_error_code(error) != "ServerSideEncryptionConfigurationNotFoundError":
+            session.out.warn(
+                f"Could not describe {subject} ({format_aws_error(error)}). Add its ARN to {setting}."
+            )
+
+
+def _format_table(header: str, settings: Mapping[str, Sequence[str]]) -> str:
+    """Format the non-empty settings. JSON strings and arrays of strings are also valid TOML."""
+    lines = (
+        f"{key} = {json.dumps(value, indent=2 if len(value) > 1 else None, ensure_ascii=False)}"
+        for key, value in settings.items()
+        if value
+    )
+    return "\n".join([header, *lines])

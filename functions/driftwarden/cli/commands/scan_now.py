@@ -1,0 +1,154 @@
+"""The `scan` command: run deployed scanners and print the reports that they store."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from datetime import datetime
+from fnmatch import fnmatchcase
+from functools import partial
+from itertools import chain
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from driftwarden.cli.commands.session import FAILED
+from driftwarden.cli.console import ConsoleOutput
+from driftwarden.core.errors import DriftwardenError, UsageError
+from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
+from driftwarden.notifications.alert.content import AlertContext, build_alert_content
+from driftwarden.notifications.alert.text import format_alert_text
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import build_report_key
+from driftwarden.reports.storage.latest import load_latest_reports
+
+_MAX_CONCURRENT_SCANS: Final = 8
+_MAX_PRINTED_FINDINGS: Final = 100
+_POLL_SECONDS: Final = 2
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanResult:
+    """The result of one scan. Without a report, `message` says what went wrong."""
+
+    name: str
+    exit_status: int
+    message: str = ""
+    report: ScanReport | None = None
+
+    def as_json(self) -> dict[str, Any]:
+        report = json.loads(self.report.to_json_bytes()) if self.report else None
+        return {"name": self.name, "exitStatus": self.exit_status, "message": self.message, "report": report}
+
+
+def scan_now(deployment: Deployment, patterns: Sequence[str], out: ConsoleOutput) -> int:
+    """Run the scanners and fleets whose names match, or all of them, and return the exit status.
+
+    Raises:
+        UsageError: A pattern matches nothing.
+    """
+    results = []
+    with ThreadPoolExecutor(_MAX_CONCURRENT_SCANS) as pool:
+        for result in chain.from_iterable(
+            pool.map(partial(_run_target, deployment), _select_targets(deployment, patterns))
+        ):
+            results.append(result)
+            for line in () if out.json else _format_result(deployment, result):
+                out.print_line(line)
+    if out.json:
+        out.print_json([result.as_json() for result in results])
+    return combine_exit_codes(*(result.exit_status for result in results))
+
+
+def _select_targets(
+    deployment: Deployment, patterns: Sequence[str]
+) -> list[StackScanTarget | FleetScanTarget]:
+    targets = deployment.list_targets(StackScanTarget) + deployment.list_targets(FleetScanTarget)
+    patterns = patterns or ["*"]
+    for pattern in patterns:
+        if not any(fnmatchcase(target.name, pattern) for target in targets):
+            names = ", ".join(dict.fromkeys(target.name for target in targets)) or "none"
+            raise UsageError(f"No deployed scanner or fleet matches {pattern}. Available: {names}.")
+    return [target for target in targets if any(fnmatchcase(target.name, pattern) for pattern in patterns)]
+
+
+def _run_target(deployment: Deployment, target: StackScanTarget | FleetScanTarget) -> list[ScanResult]:
+    try:
+        with translate_aws_errors("run the scan"):
+            if isinstance(target, FleetScanTarget):
+                return list(_collect_fleet_results(deployment, target, _run_fleet(deployment, target)))
+            return [_invoke_scanner(deployment, target)]
+    except DriftwardenError as error:
+        return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
+
+
+def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> ScanResult:
+    response = deployment.clients.long_running_client("lambda").invoke(
+        FunctionName=target.arn, Payload=json.dumps(target.event).encode()
+    )
+    body = json.loads(response["Payload"].read())
+    if response.get("FunctionError"):
+        raise DriftwardenError(f"The scan failed: {body.get('errorMessage', 'see the log of the scanner')}")
+    if "skipped" in body:
+        return ScanResult(name=target.name, exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
+    stored = deployment.reports.get(body["report"]) if body["report"] else None
+    try:
+        report = ScanReport.model_validate_json(stored[0] if stored else b"")
+    except ValidationError as error:
+        raise DriftwardenError(
+            f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
+            f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
+        ) from error
+    message = " ".join(
+        ["An alert was sent." if body["alerted"] else "No new alert was sent.", *body["problems"]]
+    )
+    return ScanResult(name=target.name, exit_status=report.exit_status, message=message, report=report)
+
+
+def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
+    """Run the fleet's state machine to completion and return its start time."""
+    started = deployment.clients.single_attempt_client("stepfunctions").start_execution(
+        stateMachineArn=fleet.arn, input="{}"
+    )
+    client, arn = deployment.clients.retrying_client("stepfunctions"), started["executionArn"]
+    while (status := client.describe_execution(executionArn=arn)["status"]) == "RUNNING":
+        time.sleep(_POLL_SECONDS)
+    if status != "SUCCEEDED":
+        raise DriftwardenError(f"The run ended as {status}. Check the execution {arn}, then redrive it.")
+    return started["startDate"].replace(microsecond=0)
+
+
+def _collect_fleet_results(
+    deployment: Deployment, fleet: FleetScanTarget, since: datetime
+) -> Iterator[ScanResult]:
+    inventory = fleet.load_inventory(deployment.reports)
+    if inventory is None:
+        raise DriftwardenError(f"The run finished, but s3://{deployment.reports.name} is unreadable.")
+    if not inventory.members:
+        yield ScanResult(name=fleet.name, exit_status=INCOMPLETE, message="The fleet has no stacks.")
+    for gap in inventory.gaps:
+        yield ScanResult(name=gap.source, exit_status=FAILED, message=gap.reason)
+    stacks = [member.stack_id for member in inventory.members]
+    for stack, report in zip(stacks, load_latest_reports(deployment.reports, stacks), strict=True):
+        if report and parse_timestamp(report.finished_at) >= since:
+            yield ScanResult(name=stack.name, exit_status=report.exit_status, report=report)
+        else:
+            yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned in this run.")
+
+
+def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
+    report = result.report
+    if report is None:
+        return [f"{result.name}: {result.message}"]
+    if report.exit_status == CLEAN:
+        checked = f"{report.summary.checked:,} of {report.summary.resources:,} resources fully checked"
+        return [f"Stack {report.stack} in {report.region}: no drift, {checked}. {result.message}".rstrip()]
+    key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
+    context = AlertContext(location=deployment.reports.get_location(key))
+    text = format_alert_text(build_alert_content(report, context, limit=_MAX_PRINTED_FINDINGS))
+    return ["", *text.splitlines(), result.message, ""]

@@ -1,0 +1,102 @@
+"""Argument parsing for the `init`, `scan` and `doctor` commands."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.session import StackSelection
+from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.options import (
+    connection_options,
+    create_session,
+    deployment_options,
+    stack_region_option,
+)
+
+if TYPE_CHECKING:
+    from driftwarden.secrets import Redactor
+
+
+@click.command()
+@click.argument("stacks", nargs=-1)
+@click.option(
+    "--subscribe",
+    multiple=True,
+    metavar="ADDRESS",
+    help="Email address, HTTPS URL or SQS queue ARN for alerts; may be repeated.",
+)
+@click.option(
+    "-o",
+    "--output",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="File to create. Default: watched-stacks.toml, in infra/ if that exists.",
+)
+@stack_region_option
+@connection_options
+@click.pass_obj
+def init(
+    redactor: Redactor,
+    /,
+    *,
+    stacks: tuple[str, ...],
+    subscribe: tuple[str, ...],
+    output: Path | None,
+    stack_region: str | None,
+    **options: Any,
+) -> int:
+    """Write a deployment configuration for the stacks in the state bucket.
+
+    It lists the secrets that the stacks reference, for you to review. No secret value is read, and an
+    existing file is never overwritten.
+    """
+    from driftwarden.cli.commands.init import write_config
+
+    path = output or Path("infra" if Path("infra").is_dir() else ".", "watched-stacks.toml")
+    selection = StackSelection(names=stacks, all_stacks=not stacks, region=stack_region)
+    write_config(
+        create_session(redactor, options),
+        selection,
+        path,
+        prefix=options["state_prefix"],
+        subscribers=subscribe,
+    )
+    return 0
+
+
+@click.command()
+@click.argument("names", nargs=-1, metavar="[STACK|FLEET]...")
+@deployment_options
+@click.pass_obj
+def scan(
+    redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, profile: str | None, as_json: bool
+) -> int:
+    """Run the deployed scanners now and show their results.
+
+    They store reports and send alerts as on their schedule. Without names, all of them run.
+
+    Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete or scan skipped.
+    """
+    from driftwarden.cli.commands.scan_now import scan_now
+    from driftwarden.fleet.deployment import find_deployment
+
+    out = ConsoleOutput(json=as_json, redactor=redactor)
+    return scan_now(find_deployment(Clients(profile=profile), deployment), names, out)
+
+
+@click.command()
+@deployment_options
+@click.pass_obj
+def doctor(redactor: Redactor, /, *, deployment: str, profile: str | None, as_json: bool) -> int:
+    """Check that a deployment works, without changing anything.
+
+    Exit status: 1 if a check failed, otherwise 0. Drift is not a failure.
+    """
+    from driftwarden.cli.commands.doctor import print_checks, run_checks
+
+    return print_checks(
+        run_checks(Clients(profile=profile), deployment), ConsoleOutput(json=as_json, redactor=redactor)
+    )

@@ -1,0 +1,102 @@
+"""Configure, deploy, change and destroy a deployment with the commands that a user runs."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.e2e.edits import apply_edits
+from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
+from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from tests.support.cli import CliResult, invoke_cli_without_capsys
+
+pytestmark = pytest.mark.e2e
+
+
+class Terminal:
+    """Runs commands against one emulator."""
+
+    def __init__(self, emulator: Emulator) -> None:
+        self.emulator = emulator
+        self.config = emulator.folder / "watched-stacks.toml"
+
+    def run(self, *command: str | Path, status: int = 0) -> str:
+        environment = self.emulator.environment | {"CDK_DISABLE_CLI_TELEMETRY": "true"}
+        result = subprocess.run(
+            command, cwd=ROOT, env=environment, input="n\n", capture_output=True, text=True, check=False
+        )
+        assert result.returncode == status, result.stderr[-4000:]
+        return result.stderr + result.stdout
+
+    def manage(self, *arguments: str, status: int = 0) -> str:
+        return self.run(sys.executable, "-m", "infra.manage", *arguments, status=status)
+
+    def run_cli(self, *arguments: str) -> CliResult:
+        with self.emulator.as_environment():
+            result = invoke_cli_without_capsys(*arguments)
+        assert DATABASE_PASSWORD not in result.said
+        return result
+
+    def deploy(self, stack: str, extra_tables: str = "") -> str:
+        self.config.unlink(missing_ok=True)
+        self.run_cli(
+            "init", stack, "--subscribe", f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox", "-o", str(self.config)
+        )
+        self.config.write_text(self.config.read_text() + extra_tables)
+        output = f"--output={self.emulator.folder / 'cdk.out'}"
+        return self.manage(
+            "deploy", "-c", "target=local", "-c", f"config={self.config}", output, "--method=direct"
+        )
+
+    def list_scheduled(self) -> list[str]:
+        client = self.emulator.client("scheduler")
+        schedules = (
+            client.get_schedule(Name=entry["Name"]) for entry in client.list_schedules()["Schedules"]
+        )
+        return sorted(json.loads(entry["Target"]["Input"]).get("stack", "fleet") for entry in schedules)
+
+
+def test_add_remove_redeploy_and_destroy() -> None:
+    with Emulator() as emulator:
+        stacks, inbox, terminal = SampleStacks(emulator), emulator.create_inbox("inbox"), Terminal(emulator)
+        stacks.build()
+        terminal.run(ROOT / ".tools" / "cdk", "bootstrap", f"aws://{ACCOUNT}/{REGION}")
+
+        output = terminal.deploy("Network", '[[fleets]]\nname = "books"\ninclude = ["Ledger"]\n')
+        assert output.endswith("driftwarden scan\n")
+        assert terminal.list_scheduled() == ["Network", "fleet"]
+        assert "Fix: Run `driftwarden scan Network`" in terminal.run_cli("doctor").out
+        results = terminal.run_cli("scan", "--json").reports
+        assert {result["name"]: result["exitStatus"] for result in results} == {"Network": 0, "Ledger": 0}, (
+            results
+        )
+        assert terminal.run_cli("doctor").status == 0
+
+        terminal.deploy("Shop")
+        assert terminal.list_scheduled() == ["Shop"]
+        assert terminal.run_cli("scan").status == 0, "init grants the referenced secret"
+        apply_edits(emulator, stacks)
+        scan = terminal.run_cli("scan", "Shop")
+        assert (scan.status, "WorkerRole" in scan.out, "An alert was sent" in scan.out) == (1, True, True)
+        messages = emulator.client("sqs").receive_message(
+            QueueUrl=inbox, WaitTimeSeconds=20, MaxNumberOfMessages=10
+        )
+        assert "WorkerRole" in str(messages)
+        assert terminal.run_cli("doctor").status == 0, "drift is not a failure"
+
+        assert "is a placeholder" in terminal.manage("deploy", "-c", f"config={terminal.config}", status=1)
+        terminal.manage("destroy", f"--config={terminal.config}", status=1)
+        assert terminal.list_scheduled() == ["Shop"], "the confirmation was declined"
+        bucket = scan.out.partition("s3://")[2].partition("/")[0]
+        output = terminal.manage("destroy", f"--config={terminal.config}", "--yes")
+        assert f"s3://{bucket}" in output.partition("retained")[2]
+        assert emulator.client("s3").list_objects_v2(Bucket=bucket, Prefix="reports/")["KeyCount"] > 0
+        assert terminal.list_scheduled() == []
+        assert [
+            entry["FunctionName"] for entry in emulator.client("lambda").list_functions()["Functions"]
+        ] == ["shop-worker"]
+        assert "There is no deployment" in terminal.run_cli("doctor").out

@@ -1,0 +1,170 @@
+"""The `doctor` command and the discovery of a deployment."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import boto3
+import pytest
+from botocore.stub import Stubber
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.doctor import run_checks
+from driftwarden.core.errors import StateNotFound
+from driftwarden.core.model import Finding, NotComparedCause, Outcome, StackRef, StackReport
+from driftwarden.fleet.deployment import StackScanTarget, find_deployment
+from driftwarden.reports.builder import build_failure_report, build_scan_report
+from driftwarden.reports.document import ScanMetadata
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets import Redactor
+from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
+
+SHOP = StackRef("Shop", REGION)
+LAST_SCAN = f"last scan of Shop ({REGION})"
+
+
+def create_stack(name: str, description: str = "Driftwarden: test", **outputs: Any) -> None:
+    template = {
+        "Description": description,
+        "Resources": {"Topic": {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": name}}},
+        "Outputs": {key: {"Value": value} for key, value in outputs.items()},
+    }
+    boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=json.dumps(template))
+
+
+def deploy(*, watch_events: bool = False) -> None:
+    boto3.client("s3").create_bucket(Bucket="reports")
+    create_stack("Driftwarden", ReportsBucket="reports", AlertsTopicArn={"Ref": "Topic"})
+    target = StackScanTarget(
+        name="Shop",
+        arn="scanner",
+        interval_minutes=60,
+        account=ACCOUNT,
+        region=REGION,
+        state_bucket=BUCKET,
+        state_prefix="cdkd",
+        event={},
+        watch_events=watch_events,
+    )
+    create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
+    put_state("Shop", {})
+    store_scan()
+
+
+def store_scan(*findings: Finding, hours_ago: int = 0, error: Exception | None = None) -> None:
+    at = datetime.now(UTC) - timedelta(hours=hours_ago)
+    scan = ScanMetadata(scan_id="1", account=ACCOUNT, started=at)
+    ReportBucket(Clients(), "reports").store_latest(
+        build_failure_report(SHOP, error, scan=scan, finished=at, redactor=Redactor())
+        if error
+        else build_scan_report(
+            StackReport(ref=SHOP, findings=findings), scan=scan, finished=at, redactor=Redactor()
+        )
+    )
+
+
+def get_fixes(run: CliRunner, *arguments: str) -> dict[str, str]:
+    """Return the fix of each failed check."""
+    result = run("doctor", "--json", *arguments)
+    fixes = {check["check"]: check["fix"] for check in result.reports["checks"] if check["status"] == "fail"}
+    assert (result.status, result.reports["ok"]) == ((1, False) if fixes else (0, True))
+    return fixes
+
+
+def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> None:
+    deploy()
+    result = run("doctor")
+    assert result.status == 0
+    assert [line.split()[0] for line in result.out.splitlines()] == [*["OK"] * 5, "WARN"]
+    assert "No subscriber. Fix: Set alert_subscriptions" in result.out
+
+
+def test_reports_bad_credentials_and_a_missing_deployment(run: CliRunner) -> None:
+    assert list(get_fixes(run, "--profile", "missing")) == ["credentials"]
+    assert "make deploy" in get_fixes(run)["deployment"]
+
+
+def test_reports_missing_state_and_continues_after_a_missing_bucket(run: CliRunner) -> None:
+    deploy()
+    boto3.client("s3").delete_object(Bucket=BUCKET, Key=f"cdkd/Shop/{REGION}/state.json")
+    assert "[[stacks]]" in get_fixes(run)["state bucket"]
+    boto3.client("s3").delete_bucket(Bucket=BUCKET)
+    store_scan(error=StateNotFound("There is no state. Check the name."))
+    fixes = get_fixes(run)
+    assert "state_bucket" in fixes["state bucket"]
+    assert fixes[LAST_SCAN] == "Check the name."
+
+
+def test_reports_an_overdue_scan(run: CliRunner) -> None:
+    deploy()
+    store_scan(hours_ago=3)
+    assert "schedule is enabled" in get_fixes(run)[LAST_SCAN]
+
+
+@pytest.mark.parametrize(("code", "denied"), [("AccessDenied", True), ("Throttling", False)])
+def test_only_denials_are_missing_permissions(run: CliRunner, code: str, denied: bool) -> None:
+    deploy()
+    reason = f"sqs:ListQueueTags failed with {code}."
+    store_scan(
+        Finding(
+            logical_id="Queue",
+            resource_type="AWS::SQS::Queue",
+            outcome=Outcome.NOT_COMPARED,
+            cause=NotComparedCause.READ_FAILED,
+            reason=reason,
+        )
+    )
+    assert list(get_fixes(run).values()) == ([f"Queue: {reason}"] if denied else [])
+
+
+@pytest.mark.usefixtures("aws")
+def test_reports_an_unconfirmed_webhook_without_its_secret() -> None:
+    deploy()
+    clients = Clients()
+    pending = {"SubscriptionArn": "PendingConfirmation", "Endpoint": f"https://a:{SECRET}@hook.test/{SECRET}"}
+    with Stubber(clients.retrying_client("sns")) as sns:
+        sns.add_response("list_subscriptions_by_topic", {"Subscriptions": [pending]})
+        (failure,) = (check for check in run_checks(clients, "Driftwarden") if check.status == "fail")
+    assert failure.message == "Not confirmed: https://hook.test."
+
+
+@pytest.mark.parametrize("read_only", [True, False])
+@pytest.mark.parametrize("advanced", [True, False])
+def test_watch_events_needs_a_trail_that_logs_writes(run: CliRunner, read_only: bool, advanced: bool) -> None:
+    deploy(watch_events=True)
+    client = boto3.client("cloudtrail")
+    arn = client.create_trail(Name="audit", S3BucketName=BUCKET)["TrailARN"]
+    if advanced:
+        fields = [
+            {"Field": "eventCategory", "Equals": ["Management"]},
+            {"Field": "readOnly", "Equals": [json.dumps(read_only)]},
+        ]
+        client.put_event_selectors(TrailName=arn, AdvancedEventSelectors=[{"FieldSelectors": fields}])
+    else:
+        client.put_event_selectors(
+            TrailName=arn, EventSelectors=[{"ReadWriteType": "ReadOnly" if read_only else "All"}]
+        )
+    assert "watch_events" in get_fixes(run)["CloudTrail trail"]
+    client.start_logging(Name="audit")
+    assert bool(get_fixes(run)) == read_only
+
+
+@pytest.mark.usefixtures("aws")
+def test_stacks_with_similar_names_are_not_part_of_the_deployment() -> None:
+    deploy()
+    create_stack("Driftwarden-staging-scanners-1")
+    create_stack("Driftwarden-fleets", ReportsBucket="other")
+    create_stack("Driftwarden-scanners-2", "Unrelated")
+    assert [stack.name for stack in find_deployment(Clients()).dependents] == ["Driftwarden-scanners-1"]
+
+
+def test_aws_region_selects_the_region(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("AWS_REGION", "eu-west-1")
+    assert "no deployment Driftwarden in eu-west-1" in run("doctor").out
+
+
+def test_scan_lists_the_available_names(run: CliRunner) -> None:
+    deploy()
+    assert "matches Shpo. Available: Shop." in run("scan", "Shpo").err

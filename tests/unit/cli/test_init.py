@@ -1,0 +1,76 @@
+"""The `init` command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import boto3
+import pytest
+
+from infra.config.models import load_config
+from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, build_queue_state, put_state
+
+CONFIG = Path("watched-stacks.toml")
+
+
+@pytest.fixture(autouse=True)
+def empty_directory(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def build_resources(reference: str) -> dict[str, Any]:
+    return {"Queue": build_queue_state("url", QueueName=f"{{{{resolve:{reference}}}}}")}
+
+
+def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner) -> None:
+    key = boto3.client("kms").create_key()["KeyMetadata"]
+    secret = boto3.client("secretsmanager").create_secret(
+        Name="db", SecretString=SECRET, KmsKeyId=key["KeyId"]
+    )
+    boto3.client("ssm").put_parameter(Name="/shop/token", Value=SECRET, Type="SecureString")
+    put_state("Shop", build_resources("secretsmanager:db"))
+    put_state("Shop~Child", build_resources("ssm-secure:/shop/token:1"))
+    put_state("Shopping", {}, region="eu-west-1")
+    result = run("init", "--subscribe", "ops@example.com")
+    assert (result.status, result.err) == (0, "")
+    shop, other = load_config(CONFIG).stacks
+    assert shop.secrets == [secret["ARN"], f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/shop/token"]
+    assert shop.secret_kms_key_arns == [key["Arn"]]
+    assert other.model_dump(exclude_unset=True) == {"name": "Shopping", "region": "eu-west-1"}
+    assert SECRET not in CONFIG.read_text() + result.said
+
+
+def test_records_the_key_of_the_state_bucket(run: CliRunner) -> None:
+    key = boto3.client("kms").create_key()["KeyMetadata"]["Arn"]
+    rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": key}}
+    boto3.client("s3").put_bucket_encryption(
+        Bucket=BUCKET, ServerSideEncryptionConfiguration={"Rules": [rule]}
+    )
+    put_state("Shop", {})
+    run("init")
+    assert load_config(CONFIG).defaults.state_kms_key_arn == key
+
+
+def test_warns_about_what_is_missing(run: CliRunner) -> None:
+    put_state("Broken", {}, body=b"{")
+    put_state("Shop", build_resources("secretsmanager:gone"))
+    warnings = run("init").err
+    for expected in ("secrets of Broken are not listed", "Could not describe gone", "no subscriber"):
+        assert expected in warnings
+    assert len(load_config(CONFIG).stacks) == 2
+
+
+def test_never_overwrites_a_file(run: CliRunner) -> None:
+    put_state("Shop", {})
+    CONFIG.write_text("mine")
+    result = run("init")
+    assert (result.status, CONFIG.read_text()) == (1, "mine")
+    assert "already exists" in result.err
+
+
+def test_writes_nothing_without_stacks_or_with_an_invalid_subscriber(run: CliRunner) -> None:
+    assert run("init").status == 1
+    put_state("Shop", {})
+    assert "expected an email address" in run("init", "--subscribe", "ops").err
+    assert not CONFIG.exists()
