@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
-from datetime import datetime
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
@@ -13,33 +13,41 @@ from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError, RoleNotAssumed
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, fit_to_sns_limit
 from driftwarden.notifications.sinks.sns import publish_to_owner
-from driftwarden.reports.history import store
-from driftwarden.reports.history.pending_digest import (
-    PendingFindings,
-    find_pending_findings,
-    mark_digest_sent,
+from driftwarden.reports.history.alert_policy import (
+    AlertableChanges,
+    ReminderIntervals,
+    find_alertable_changes,
+    mark_sending,
+    mark_sent,
 )
+from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import redactor
+from runtime.function import logger, redactor
 
 _LIST_LIMITS: Final = (100, 20, 5)
 """Numbers of stacks to list, tried in order until the alert fits in an SNS message."""
 _MAX_NAME_LENGTH: Final = 255
 _MAX_WORKERS: Final = 16
-_MAX_ATTEMPTS: Final = 3
+_MAX_NOTICES: Final = 5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _DigestEntry:
     row: StackRow
-    pending: PendingFindings
+    pending: AlertableChanges
+    stored: VersionedHistory
+
+    @property
+    def level(self) -> SeverityLevel | None:
+        """The highest severity of the open findings and notices."""
+        levels = {self.row.level, *(notice.severity for notice in self.pending.notices)}
+        return next((level for level in SeverityLevel if level in levels), None)
 
     @property
     def payload(self) -> dict[str, Any]:
@@ -47,26 +55,26 @@ class _DigestEntry:
         row, pending = self.row, self.pending
         counts = {
             "new": pending.new,
-            "changed": pending.changed,
-            "known": pending.known,
+            "changed": (*pending.changed, *pending.raised),
+            "reminders": pending.reminders,
             "over": pending.over,
+            "flapping": pending.flapping,
+            "notices": pending.notices,
         }
         return {
             "stack": _sanitize(row.stack),
             "region": _sanitize(row.region),
             "account": row.account,
-            "severity": row.level.value if row.level else "good",
+            "severity": self.level.value if self.level else "good",
             "levels": {level.value: number for level, number in row.levels.items()},
             "news": {name: len(findings) for name, findings in counts.items() if findings},
+            "endReasons": Counter(_sanitize(finding.end_reason) for finding in pending.over),
+            "notices": [_sanitize(notice.message) for notice in pending.notices[:_MAX_NOTICES]],
         }
 
 
 def publish_digests(
-    event: FleetEvent,
-    environment: FleetEnvironment,
-    bucket: ReportBucket,
-    report: FleetReport,
-    now: datetime,
+    event: FleetEvent, environment: FleetEnvironment, bucket: ReportBucket, report: FleetReport
 ) -> None:
     """Publish a digest to each owner with alertable changes. A retry skips owners already notified.
 
@@ -79,8 +87,9 @@ def publish_digests(
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         # An inaccessible account is reported once, not once per stack.
         rows = [row for row in report.stacks if not row.problem.startswith(RoleNotAssumed.__name__)]
-        for entry in pool.map(partial(_load_entry, bucket, event.started, now), rows):
-            if entry.pending.all:
+        entries = pool.map(partial(_load_entry, bucket, event.run, environment.reminders), rows)
+        for entry in sorted(entries, key=lambda e: e.level.rank if e.level else len(SeverityLevel)):
+            if entry.pending.is_alert_due:
                 owners.setdefault(entry.row.owner, []).append(entry)
         for owner, stacks in owners.items():
             digest = partial(_build_digest, str(event.fleet["name"]), owner, stacks, bucket.name)
@@ -89,7 +98,7 @@ def publish_digests(
                 publish_to_owner(
                     clients, environment.alerts_topic_arn, alert, owner_topic_prefix=environment.owner_topics
                 )
-                list(pool.map(partial(_record_notified, bucket, now), stacks))
+                list(pool.map(partial(_record_sent, bucket, event.run), stacks))
             except PublishError as error:
                 problems.append(str(error))
     if problems:
@@ -100,22 +109,38 @@ def _get_stack_id(row: StackRow) -> StackId:
     return StackId(account=row.account, region=row.region, name=row.stack)
 
 
-def _load_entry(bucket: ReportBucket, started: str, now: datetime, row: StackRow) -> _DigestEntry:
-    history = store.load_history(bucket, _get_stack_id(row)).history
-    return _DigestEntry(
-        row=row, pending=find_pending_findings(history, started=started, now=format_timestamp(now))
+def _load_entry(bucket: ReportBucket, run: str, reminders: ReminderIntervals, row: StackRow) -> _DigestEntry:
+    """Find what is due as of the stack's last scan, and record that it is about to be alerted."""
+    stack = _get_stack_id(row)
+    stored = load_history(bucket, stack)
+    history = stored.history
+    if not history.updated_at:
+        return _DigestEntry(row=row, pending=AlertableChanges(), stored=stored)
+    pending = find_alertable_changes(
+        history,
+        history.updated_at,
+        reminders=reminders,
+        deploying=history.deferred_since is not None,
+        is_in_scope=lambda finding: finding.is_open or not row.problem,
     )
+    if pending.is_alert_due:
+        try:
+            stored = update_history(bucket, stack, stored, lambda latest: mark_sending(latest, pending, run))
+        except PublishError as error:
+            logger.warning("%s", error)
+            # The stored history still has these findings as alerted, so their return would be silent.
+            pending = replace(pending, over=())
+    return _DigestEntry(row=row, pending=pending, stored=stored)
 
 
-def _record_notified(bucket: ReportBucket, now: datetime, entry: _DigestEntry) -> None:
-    """Mark the findings as notified, retrying if a scan updates the history concurrently."""
-    stack = _get_stack_id(entry.row)
-    for _ in range(_MAX_ATTEMPTS):
-        stored = store.load_history(bucket, stack)
-        if store.save_history(
-            bucket, stack, mark_digest_sent(stored.history, entry.pending, format_timestamp(now)), stored.etag
-        ):
-            return
+def _record_sent(bucket: ReportBucket, run: str, entry: _DigestEntry) -> None:
+    now = entry.stored.history.updated_at
+    update_history(
+        bucket,
+        _get_stack_id(entry.row),
+        entry.stored,
+        lambda latest: mark_sent(latest, entry.pending, run, now),
+    )
 
 
 def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket: str, limit: int) -> Alert:
@@ -125,7 +150,7 @@ def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket
     owner = _sanitize(owner)
     worst = payloads[0]["severity"]
     body = {
-        "schemaVersion": 1,
+        "schemaVersion": 2,
         "kind": "digest",
         "fleet": fleet,
         "owner": owner,
@@ -151,10 +176,13 @@ def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket
 
 
 def _format_entry(payload: dict[str, Any]) -> str:
-    labels = {"new": "new", "changed": "changed", "known": "still open", "over": "resolved"}
-    counts = ", ".join(f"{number:,} {labels[name]}" for name, number in payload["news"].items())
+    labels = {"reminders": "still open", "over": "resolved", "flapping": "flapping (changes are suppressed)"}
+    counts = ", ".join(f"{number:,} {labels.get(name, name)}" for name, number in payload["news"].items())
     location = f"{payload['stack']} in {payload['region']} (account {payload['account']})"
-    return f"  - {payload['severity']}: {location}: {counts}"
+    reasons = (f"{number:,} ended: {reason}" for reason, number in payload["endReasons"].items())
+    return "\n      ".join(
+        (f"  - {payload['severity']}: {location}: {counts}", *reasons, *payload["notices"])
+    )
 
 
 def _sanitize(text: str) -> str:

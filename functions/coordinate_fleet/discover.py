@@ -18,6 +18,7 @@ from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave_
 from driftwarden.fleet.sources import StateSource, build_fleet_sources
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.reports.storage.conditional import get_versioned
+from driftwarden.reports.storage.corrupt import preserve_corrupt
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.store import StateStore
@@ -36,7 +37,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     clients = get_default_clients()
     bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
     name, sources = str(event.fleet["name"]), resolve_sources(event, environment)
-    previous = load_inventory(bucket, name)
+    previous, corruption = load_inventory(bucket, name)
     changes = refresh_inventory(
         name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
     )
@@ -45,9 +46,11 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     )
     stacks_key = build_run_key(name, event.run, "stacks.jsonl")
     bucket.put(stacks_key, items, "application/jsonl")
-    if changes.needs_notification:
+    if changes.needs_notification or corruption:
         publish_alert(
-            clients, environment.alerts_topic_arn, build_inventory_notification(changes, event.run, redactor)
+            clients,
+            environment.alerts_topic_arn,
+            build_inventory_notification(changes, event.run, redactor, corruption),
         )
     # Saved last, so that a failed notification is sent again by the next run.
     bucket.put(build_fleet_key(name, "inventory.json"), changes.inventory.to_json_bytes())
@@ -63,13 +66,15 @@ def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[St
     ]
 
 
-def load_inventory(bucket: ReportBucket, fleet: str) -> StackInventory:
-    """Load the stored inventory, or return an empty one if it is missing or malformed."""
-    body = get_versioned(bucket, build_fleet_key(fleet, "inventory.json")).body
+def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, str]:
+    """Return the stored inventory, and a message if it is corrupt. A missing or corrupt one is empty."""
+    key, empty = build_fleet_key(fleet, "inventory.json"), StackInventory(fleet=fleet)
+    if (body := get_versioned(bucket, key).body) is None:
+        return empty, ""
     try:
-        return StackInventory.model_validate_json(body or b"")
+        return StackInventory.model_validate_json(body), ""
     except ValidationError:
-        return StackInventory(fleet=fleet)
+        return empty, preserve_corrupt(bucket, key, body, build_fleet_key(fleet, "corrupt/"))
 
 
 def _list_stacks(fleet: str, source: StateSource) -> Sequence[StackRef]:

@@ -17,12 +17,16 @@ _LIST_LIMITS: Final = (100, 20, 5)
 _MAX_LINE_LENGTH: Final = 600
 
 
-def build_inventory_notification(changes: InventoryChanges, run: str, redactor: Redactor) -> Alert:
-    """Build one alert for the stacks removed and the sources that failed since the previous run."""
-    return fit_to_sns_limit(partial(_build_with_limit, changes, run, redactor), _LIST_LIMITS)
+def build_inventory_notification(
+    changes: InventoryChanges, run: str, redactor: Redactor, corruption: str = ""
+) -> Alert:
+    """Build one alert for removed stacks, newly failing sources and a corrupt inventory."""
+    return fit_to_sns_limit(partial(_build_with_limit, changes, run, redactor, corruption), _LIST_LIMITS)
 
 
-def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, limit: int) -> Alert:
+def _build_with_limit(
+    changes: InventoryChanges, run: str, redactor: Redactor, corruption: str, limit: int
+) -> Alert:
     removed = [f"{stack.name} in {stack.region} of account {stack.account}" for stack in changes.removed]
     unread = [f"{failure.source}: {failure.reason}" for failure in changes.new_failures]
     removed_lines, unreadable = (
@@ -30,7 +34,7 @@ def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, l
         _sanitize_lines(unread, redactor, limit),
     )
     payload = {
-        "schemaVersion": 1,
+        "schemaVersion": 2,
         "kind": "fleet",
         "fleet": changes.inventory.fleet,
         "run": run,
@@ -39,10 +43,13 @@ def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, l
         "vanishedCount": len(removed),
         "unreadable": unreadable,
         "unreadableCount": len(unread),
+        **({"corruption": corruption} if corruption else {}),
     }
     return Alert(
         subject=_format_subject(changes.inventory.fleet, len(removed), len(unread)),
-        text="\n".join(_render_text(removed_lines, len(removed), unreadable, len(unread))),
+        text="\n".join(
+            (corruption, *_render_text(removed_lines, len(removed), unreadable, len(unread)))
+        ).lstrip(),
         json=dumps(payload).decode(),
         attributes={"kind": "fleet", "fleet": changes.inventory.fleet},
     )
@@ -51,7 +58,7 @@ def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, l
 def _format_subject(fleet: str, removed: int, unread: int) -> str:
     parts = [f"{removed:,} stacks no longer watched"] if removed else []
     parts += [f"{unread:,} state sources cannot be read"] if unread else []
-    return f"[fleet] {fleet}: {', '.join(parts)}"[:MAX_SUBJECT_LENGTH]
+    return f"[fleet] {fleet}: {', '.join(parts) or 'the inventory was corrupt'}"[:MAX_SUBJECT_LENGTH]
 
 
 def _render_text(

@@ -46,7 +46,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         get_default_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner
     )
     name = str(event.fleet["name"])
-    inventory, now = load_inventory(bucket, name), datetime.now(UTC)
+    (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         rows = list(
             pool.map(partial(_load_row, bucket, parse_timestamp(event.started), now), inventory.members)
@@ -66,7 +66,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     bucket.put(build_fleet_key(name, "latest.html"), render_fleet_page(report), "text/html; charset=utf-8")
     emit_fleet_metrics(name, report, now)
     if event.digest:
-        publish_digests(event, environment, bucket, report, now)
+        publish_digests(event, environment, bucket, report)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
 
 

@@ -9,8 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any, Final
 
-from pydantic import ValidationError
-
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
@@ -19,7 +17,7 @@ from driftwarden.reports.storage.conditional import get_versioned
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.change_events.matching import KnownPrincipals
-from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.change_events.resource_index import ResourceIndex, parse_resource_index
 from process_change_events.environment import ChangeEventEnvironment
 from process_change_events.requests import build_rescan_requests, parse_message_bodies
 from runtime.function import logger
@@ -77,11 +75,7 @@ class ChangeEventProcessor:
         if index is not None and time.monotonic() - cached_at < _CACHE_TTL_SECONDS:
             return index
         body = get_versioned(self._bucket, build_resource_index_key(stack)).body
-        try:
-            index = ResourceIndex.model_validate_json(body) if body is not None else None
-        except ValidationError:
-            index = None
-        if index is None or index.stack_id != stack:
+        if (index := parse_resource_index(body or b"", stack)) is None:
             return None
         _index_cache[stack] = (time.monotonic(), index)
         return index

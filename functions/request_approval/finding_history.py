@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import StackId
@@ -16,12 +15,10 @@ from driftwarden.remediation.approval.selection import (
 )
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
 from driftwarden.reports.history.lifecycle import mark_reverted
-from driftwarden.reports.history.store import load_history, save_history
+from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import logger
 from runtime.gate import GateEnvironment
-
-_MAX_ATTEMPTS: Final = 3
 
 
 def _iter_approved_paths(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
@@ -41,7 +38,7 @@ def _iter_approved_paths(plan: PlanContent, decision: Decision | None) -> Iterat
 
 
 def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:
-    """Mark the findings that a verified revert resolved.
+    """Mark the findings that a verified revert resolved. The next scan alerts that they were reverted.
 
     Failures are only logged, because the next scan resolves the findings anyway.
     """
@@ -59,11 +56,10 @@ def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) 
             environment.clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )
         stack = StackId.from_ref(outcome.ref, plan.account)
-        for _ in range(_MAX_ATTEMPTS):
-            stored = load_history(bucket, stack)
-            if stored.etag is None or save_history(
-                bucket, stack, mark_reverted(stored.history, paths, outcome.ended_at), stored.etag
-            ):
-                return
+        stored = load_history(bucket, stack)
+        if stored.history.open_findings:
+            update_history(
+                bucket, stack, stored, lambda history: mark_reverted(history, paths, outcome.ended_at)
+            )
     except DriftwardenError:
         logger.exception("Failed to mark findings as reverted")

@@ -5,6 +5,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Mapping
+from datetime import timedelta
 from typing import Any, Final, Literal, Self, TypeAlias
 
 from aws_lambda_powertools.logging import Logger
@@ -15,6 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 from driftwarden.aws.clients import close_default_connections
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.redact import Redactor
 
@@ -106,6 +108,7 @@ class ScannerEnvironment(FunctionEnvironment):
     security_hub: bool = Field(alias="SECURITY_HUB", default=False)
     event_bus: str | None = Field(alias="EVENT_BUS", default=None)
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
+    reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
     metrics: MetricScope = Field(alias="METRICS", default="stack")
 
 

@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import StackRef, StackReport, StackState
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots import SnapshotStore
@@ -27,6 +29,7 @@ class CompletedScan:
 
     report: StackReport
     attributor: Attributor | None
+    rules: tuple[FileRule, ...] = ()
 
 
 def run_scan(
@@ -54,7 +57,7 @@ def run_scan(
     ):
         return skipped
     with ThreadPoolExecutor(2) as pool:
-        rules = pool.submit(store.load_ignore_rules)
+        loading_rules = pool.submit(_load_rules, store)
         loading = pool.submit(store.load, event.ref)
         if event.nested and not event.shard and not event.touched:
             nested.extend(find_nested_stacks(store, event.ref))
@@ -62,7 +65,8 @@ def run_scan(
     selector = select_resources(event, state)
     if isinstance(selector, SkippedScan):
         return selector
-    settings = ScanSettings(undeclared=event.undeclared, ignore=rules.result(), only=selector)
+    rules, rule_problems = loading_rules.result()
+    settings = ScanSettings(undeclared=event.undeclared, ignore=rules, only=selector)
     clients = create_resource_clients(event, state.records.values(), state_clients)
     if needs_sharding(event, state):
         return ShardPlan(event=event, state=state, settings=settings, store=store, clients=clients)
@@ -83,4 +87,14 @@ def run_scan(
         report = replace(report, during_deployment=store.describe_active_lock(event.ref))
     if skipped := postpone_if_deploying(event, report.during_deployment):
         return skipped
-    return CompletedScan(report, Attributor(state=state, scan_resources=lambda _: report, clients=clients))
+    report = replace(report, corrupt_objects=(*report.corrupt_objects, *rule_problems))
+    attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
+    return CompletedScan(report, attributor, rules)
+
+
+def _load_rules(store: StateStore) -> tuple[tuple[FileRule, ...], tuple[str, ...]]:
+    """Return the ignore file's rules and problems. An invalid file must not stop every stack's scans."""
+    try:
+        return store.load_ignore_rules(), ()
+    except ConfigurationError as error:
+        return (), (f"The ignore file is invalid, so no rule applies until it is fixed: {error}",)

@@ -11,12 +11,14 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
+from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
 from driftwarden.reports.builder import build_failure_report, build_scan_report
-from driftwarden.reports.document import ScanMetadata, ScanReport
-from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.reports.document import Notice, ScanMetadata, ScanReport
+from driftwarden.reports.history.evidence import ScanInputs
+from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.scan.attribution.attributor import Attributor
@@ -68,6 +70,7 @@ class ScanRunner:
         self._role_arn = role_arn
         self._is_partial = False
         self._digest = False
+        self._inputs: ScanInputs | None = None
         self._invocation = invocation
         self._environment = environment
         self._scan = ScanMetadata(
@@ -80,7 +83,12 @@ class ScanRunner:
         self._attributor: Attributor | None = None
         topic, owner_topic_prefix = environment.alerts_topic_arn, environment.owner_topics
         self._publisher = ReportPublisher(
-            clients, self._bucket, topic, redactor, owner_topic_prefix=owner_topic_prefix
+            clients,
+            self._bucket,
+            topic,
+            redactor,
+            owner_topic_prefix=owner_topic_prefix,
+            reminders=environment.reminders,
         )
 
     def __call__(self, raw: object) -> dict[str, Any]:
@@ -93,6 +101,7 @@ class ScanRunner:
         if isinstance(lease, LeaseHeld):
             reason = f"scan {lease.scan_id} of this stack is running; its lease expires at {lease.expires}"
             return self._skip(raw, SkippedScan(reason=reason, retry_later=self._is_partial))
+        notices = lease.notices if lease else ()
         try:
             with self._alert_before_timeout():
                 document = self._run_scan(raw)
@@ -106,17 +115,23 @@ class ScanRunner:
                 self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
             )
             mute: MuteMode = "account" if role_denied else "digest" if self._digest else ""
-            delivery = self._publisher.publish(document, attribute, dispatcher, mute=mute)
+            # Notices from the lease wait for a full scan, whose alert shows the whole stack.
+            if not self._is_partial:
+                document = document.add_notices((*notices, *self._refresh_resource_index(document)))
+            delivery = self._publisher.publish(
+                document, attribute, dispatcher, mute=mute, inputs=self._inputs
+            )
+            notices = (*(notices if self._is_partial else ()), *delivery.unsaved_notices)
             if self._role_arn and (role_denied or delivery.recovered):
                 self._report_account_access(self._role_arn, document)
             if role_denied and not delivery.failed:
                 return self._skip(
                     raw, SkippedScan(reason="the account is inaccessible; an alert has been sent")
                 )
-            self._save_snapshot_and_index(document)
+            self._save_snapshot(document)
             self._schedule_rescan(raw, delivery.deferred_ids)
         finally:
-            self._release_lease(lease)
+            self._release_lease(lease, notices)
         return _build_response(document, delivery)
 
     def _skip(self, raw: object, skipped: SkippedScan) -> dict[str, Any]:
@@ -171,6 +186,7 @@ class ScanRunner:
                 self._set_owner(event, scanned.state)
                 return self._scan_in_shards(scanned)
             self._attributor = scanned.attributor
+            self._set_inputs(event, scanned.rules)
             if self._attributor and not self._is_partial:
                 self._set_owner(event, self._attributor.state)
             if self._is_partial:
@@ -185,6 +201,12 @@ class ScanRunner:
         if not self._is_partial:
             self._emit_metrics(document)
         return document
+
+    def _set_inputs(self, event: ScanEvent, rules: tuple[FileRule, ...]) -> None:
+        records = self._attributor.state.records if self._attributor else {}
+        self._inputs = ScanInputs(
+            records=records, rules=rules, ignores_undeclared=event.undeclared == "ignore", redactor=redactor
+        )
 
     def _set_owner(self, event: ScanEvent, state: StackState) -> None:
         tagged = get_owner_from_tag(state, event.owner_tag) if event.owner_tag else ""
@@ -201,6 +223,7 @@ class ScanRunner:
         )
         document, plan = coordinator(plan)
         self._attributor = plan.create_attributor(redactor)
+        self._set_inputs(plan.event, plan.settings.ignore)
         self._emit_metrics(document)
         return document
 
@@ -220,7 +243,11 @@ class ScanRunner:
 
         topic = self._environment.alerts_topic_arn
         tracker = AccountAccessTracker(
-            clients=self._clients, bucket=self._bucket, topic_arn=topic, role_arn=role_arn
+            clients=self._clients,
+            bucket=self._bucket,
+            topic_arn=topic,
+            role_arn=role_arn,
+            corrupt_prefix=build_corrupt_prefix(self._stack),
         )
         if document.error is None:
             tracker.report_accessible()
@@ -232,12 +259,11 @@ class ScanRunner:
         seconds = (datetime.now(UTC) - self._scan.started).total_seconds()
         emit_scan_metrics(document, seconds, self._environment.metrics)
 
-    def _save_snapshot_and_index(self, document: ScanReport) -> None:
+    def _save_snapshot(self, document: ScanReport) -> None:
         """Save only after a full scan outside a deployment, when live values are a reliable baseline."""
         if document.error or document.during_deployment or document.is_partial:
             return
         self._write_best_effort(self._snapshots.save)
-        self._write_best_effort(self._save_resource_index)
 
     def _write_best_effort(self, write: Callable[[], None]) -> None:
         """Log a failed write instead of raising, because the next scan repeats it."""
@@ -246,16 +272,20 @@ class ScanRunner:
         except PublishError as error:
             logger.warning("%s", error)
 
-    def _save_resource_index(self) -> None:
-        if self._environment.changes_queue is None or self._attributor is None:
-            return
+    def _refresh_resource_index(self, document: ScanReport) -> list[Notice]:
+        if self._environment.changes_queue is None or self._attributor is None or document.during_deployment:
+            return []
         # Imported lazily: most stacks are only scanned on a schedule.
-        from driftwarden.scan.change_events.resource_index import build_resource_index
+        from driftwarden.scan.change_events.resource_index import build_resource_index, save_resource_index
 
         index = build_resource_index(
             self._attributor.state, account=self._scan.account, scanner=self._invocation.function
-        ).model_copy(update={"nested": [ref.name for ref in self.nested]})
-        self._bucket.put(build_resource_index_key(self._stack), index.to_json_bytes())
+        )
+        try:
+            return save_resource_index(self._bucket, index)
+        except PublishError as error:
+            logger.warning("%s", error)
+            return []
 
     def _build_failure_report(self, error: Exception) -> ScanReport:
         ref = StackRef(self._stack.name, self._stack.region)
@@ -299,11 +329,11 @@ class ScanRunner:
             logger.warning("%s", error)
             return None
 
-    def _release_lease(self, lease: LeaseAcquired | None) -> None:
+    def _release_lease(self, lease: LeaseAcquired | None, notices: Sequence[Notice]) -> None:
         if lease is None:
             return
         try:
-            release_lease(self._bucket, self._stack, lease)
+            release_lease(self._bucket, self._stack, lease, notices)
         except PublishError as error:
             logger.warning("%s", error)
 

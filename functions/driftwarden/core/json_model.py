@@ -4,12 +4,23 @@ Scanner modules that define models avoid `from __future__ import annotations`, b
 each string annotation on every cold start.
 """
 
-from typing import Any
+from typing import Annotated, Any
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import AfterValidator, BaseModel, ConfigDict
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+
+
+def _validate_timestamp(text: str) -> str:
+    if format_timestamp(parse_timestamp(text)) != text:
+        raise ValueError("expected a timestamp such as 2025-01-31T08:15:00Z")
+    return text
+
+
+Timestamp = Annotated[str, AfterValidator(_validate_timestamp)]
+"""A time as `format_timestamp` writes it. Two of them can be compared as strings."""
 
 
 class JsonModel(BaseModel):

@@ -279,6 +279,8 @@ class Severity:
     reason: str
     rule: str
     controls: tuple[str, ...] = ()
+    built_in_level: SeverityLevel | None = None
+    """The level before a user's rule overrode it."""
 
 
 class ChangeKind(StrEnum):
@@ -386,6 +388,8 @@ class StackReport:
     Attributes:
         during_deployment: Evidence that a deployment overlapped the scan, or "".
         snapshot_reset: The previous snapshot could not be used.
+        snapshot_id: Id of the snapshot that was compared. It changes only if the snapshot is lost.
+        corrupt_objects: A message for each corrupt bookkeeping object that the scan worked around.
         account: Account id; set only when reporting on several accounts.
     """
 
@@ -395,4 +399,6 @@ class StackReport:
     warnings: tuple[str, ...] = ()
     during_deployment: str = ""
     snapshot_reset: bool = False
+    snapshot_id: str = ""
+    corrupt_objects: tuple[str, ...] = ()
     account: str = ""

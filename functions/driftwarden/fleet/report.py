@@ -18,6 +18,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.reports.document import ScanReport, ToolInfo
+from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.lifecycle import TREND_DAYS, apply_scan
 from driftwarden.reports.history.model import FindingHistory
 from driftwarden.version import __version__
@@ -139,7 +140,9 @@ def build_row_from_history(
 def build_row_from_report(last_report: ScanReport, *, now: datetime, owner: str = "") -> StackRow:
     """Build the row of a stack that has a scan report but no finding history."""
     empty = FindingHistory(stack=last_report.stack, region=last_report.region, account=last_report.account)
-    return build_row_from_history(apply_scan(empty, last_report), last_report, now=now, owner=owner)
+    return build_row_from_history(
+        apply_scan(empty, ScanEvidence(last_report)), last_report, now=now, owner=owner
+    )
 
 
 def build_unscanned_row(stack: StackId, problem: str, *, owner: str = "") -> StackRow:

@@ -16,10 +16,11 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.json_model import LenientModel
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
+from driftwarden.reports.storage.corrupt import preserve_corrupt
 from driftwarden.reports.storage.keys import build_account_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -28,7 +29,7 @@ _MAX_TEXT_LENGTH: Final = 1_200
 
 
 class _AlertMarker(LenientModel):
-    alerted_at: str
+    alerted_at: Timestamp
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,13 +40,21 @@ class AccountAccessTracker:
     bucket: ReportBucket
     topic_arn: str
     role_arn: str
+    corrupt_prefix: str
 
     def report_inaccessible(self, reason: str, now: datetime) -> None:
         """Alert that the role cannot be assumed, at most once a day. `reason` must already be redacted."""
         key = build_account_key(self.role_arn)
         stored = get_versioned(self.bucket, key)
-        if stored.body and now - _parse_alert_time(stored.body, now) < REMINDER_INTERVAL:
-            return
+        if stored.body is not None:
+            try:
+                alerted_at = _AlertMarker.model_validate_json(stored.body).alerted_at
+            except ValidationError:
+                reason += " " + preserve_corrupt(self.bucket, key, stored.body, self.corrupt_prefix)
+            else:
+                # A concurrent scan may have written a slightly later time.
+                if abs(now - parse_timestamp(alerted_at)) < REMINDER_INTERVAL:
+                    return
         marker = _AlertMarker(alerted_at=format_timestamp(now)).model_dump(by_alias=True)
         if not put_if_unchanged(self.bucket, key, dumps(marker), stored.etag):
             return
@@ -82,10 +91,3 @@ class AccountAccessTracker:
             attributes={"kind": "account", "account": account, "change": change},
         )
         publish_alert(self.clients, self.topic_arn, alert)
-
-
-def _parse_alert_time(body: bytes, now: datetime) -> datetime:
-    try:
-        return parse_timestamp(_AlertMarker.model_validate_json(body).alerted_at)
-    except (ValidationError, ValueError):
-        return now - REMINDER_INTERVAL

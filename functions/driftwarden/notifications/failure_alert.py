@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
 from driftwarden.notifications.sinks.base import DeliveryResult
@@ -29,10 +29,7 @@ def select_failures_to_alert(
         name: result
         for name, result in results.items()
         if result.problem
-        and (
-            name not in failing_sinks
-            or parse_timestamp(now) - parse_timestamp(failing_sinks[name]) >= REMINDER_INTERVAL
-        )
+        and (name not in failing_sinks or has_elapsed(failing_sinks[name], now, REMINDER_INTERVAL))
     }
 
 

@@ -6,24 +6,27 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from typing import TYPE_CHECKING, Literal, TypeAlias, TypeVar
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.reports.document import ChangeActor, ScanReport
+from driftwarden.reports.document import ChangeActor, Notice, ScanReport
 from driftwarden.reports.formats import FORMATS, ReportView
-from driftwarden.reports.history import store as history_store
 from driftwarden.reports.history.alert_policy import (
+    REMINDER_INTERVALS,
     AlertableChanges,
+    ReminderIntervals,
     find_alertable_changes,
-    mark_awaiting_digest,
-    mark_not_notified,
-    mark_notified,
+    mark_sending,
+    mark_sent,
+    track_deferral,
 )
+from driftwarden.reports.history.evidence import ScanEvidence, ScanInputs
 from driftwarden.reports.history.lifecycle import apply_attributions, apply_scan, list_unattributed
-from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory, TrackedFinding
-from driftwarden.reports.history.store import VersionedHistory
+from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory
+from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
@@ -42,7 +45,10 @@ MuteMode: TypeAlias = Literal["", "account", "digest"]
 
 log = logging.getLogger(__name__)
 
-_MAX_ATTEMPTS = 3
+_HISTORY_NOT_SAVED = Notice(
+    kind="historyNotSaved",
+    message="An earlier alert could not be recorded in the finding history. This alert replaces it.",
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,6 +62,7 @@ class PublishResult:
         problems: Redacted error messages.
         deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
         recovered: True if the previous scan failed and this one succeeded.
+        unsaved_notices: Notices for the next scan, because the history could not be saved.
     """
 
     location: ReportLocation | None
@@ -64,11 +71,22 @@ class PublishResult:
     problems: tuple[str, ...]
     deferred_ids: tuple[str, ...] = ()
     recovered: bool = False
+    unsaved_notices: tuple[Notice, ...] = ()
 
     @property
     def failed(self) -> bool:
         """Whether the alert failed, or no alert was due and the report could not be stored."""
         return self.alerted is False or (self.alerted is None and self.location is None)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _RecordedScan:
+    """The history before and after a scan, and what to alert. `saved` is None if saving failed."""
+
+    before: FindingHistory
+    after: FindingHistory
+    changes: AlertableChanges
+    saved: VersionedHistory | None
 
 
 class ReportPublisher:
@@ -85,7 +103,9 @@ class ReportPublisher:
         redactor: Redactor,
         *,
         owner_topic_prefix: str = "",
+        reminders: ReminderIntervals = REMINDER_INTERVALS,
     ) -> None:
+        self._reminders = reminders
         self._clients = clients
         self._bucket = bucket
         self._topic_arn = topic_arn
@@ -100,72 +120,109 @@ class ReportPublisher:
         dispatcher: SinkDispatcher | None = None,
         *,
         mute: MuteMode = "",
+        inputs: ScanInputs | None = None,
     ) -> PublishResult:
         """Store the report, publish the alert if one is due, and update the sinks and the history.
 
         The report and the alert are independent: if one fails, the other is still sent. The history is saved
-        last because it records which deliveries succeeded.
+        before the alert, and again afterwards to record which deliveries succeeded.
 
         Args:
             document: The redacted scan report.
             attribute: Looks up who caused new findings, if attribution is enabled.
             dispatcher: Sends finding updates to the configured sinks.
             mute: Suppresses the alert because an `account` alert or a later `digest` replaces it.
+            inputs: What the scan compared against, to determine why findings ended.
 
         Returns:
             The outcome. Delivery errors are collected in `problems` instead of being raised.
         """
         problems: list[str] = []
-        empty = VersionedHistory(FindingHistory(stack=document.stack, region=document.region))
-        stored = self._try(lambda: self._load_history(document), problems) or self._apply_owner(empty)
-        after = apply_scan(stored.history, document)
-        actors = self._find_actors(after, attribute) if attribute and not document.during_deployment else {}
-        after = apply_attributions(after, actors)
-        changes = _find_changes(stored.history, after, document)
-        document = _add_history(document, after)
+        scan = self._record_scan(ScanEvidence(document, inputs), attribute, problems, is_muted=bool(mute))
+        after, changes = scan.after, scan.changes
+        document = _add_history(document, after).add_notices(changes.notices)
         # Skip the HTML report when no notification will link to it.
         page = _render_html(document) if after.open_findings or changes.is_alert_due or dispatcher else None
         location = self._try(lambda: self._bucket.store(document, page), problems)
-        problem = "" if location else problems[-1]
-        due_alert = (
-            self._build_alert(document, after, changes, location, problem)
-            if changes.is_alert_due and not mute
-            else None
-        )
-        alerted = self._publish_alert(due_alert, problems) if due_alert else None
+        # A digest is built from saved histories, so it cannot stand in for this alert otherwise.
+        is_due = changes.is_alert_due and (not mute or (mute == "digest" and scan.saved is None))
+        alert = _build_alert(document, scan, location, "" if location else problems[-1]) if is_due else None
+        alerted = self._publish_alert(alert, problems) if alert else None
         if not document.is_partial:
             self._try(lambda: self._bucket.store_latest(document), problems)
-        deferred_keys = [finding.key for finding in changes.deferred]
-        dispatch_result = (
-            dispatcher.dispatch(
-                after, document, deferred_keys=deferred_keys, report=location, alert=due_alert
+        dispatched = None
+        if dispatcher:
+            withheld = (*changes.deferred, *(f for f in after.findings if not (f.is_open or scan.saved)))
+            keys = {finding.key for finding in withheld}
+            dispatched = dispatcher.dispatch(
+                after, document, deferred_keys=keys, report=location, alert=alert
             )
-            if dispatcher
-            else None
+            problems += dispatched.problems
+        self._try(
+            lambda: self._record_deliveries(document, scan, dispatched, alerted=bool(alerted)), problems
         )
-        problems += dispatch_result.problems if dispatch_result else ()
-        mark_outcome = (
-            mark_awaiting_digest if mute == "digest" else mark_notified if alerted else mark_not_notified
-        )
-        self._save_history(document, stored, actors, mark_outcome, dispatch_result, problems)
-        repeat = bool(_list_scanned_findings(after, changes)) and not changes.unnotified and not changes.over
         return PublishResult(
             location=location,
             alerted=alerted,
-            repeat=repeat,
+            repeat=_get_unchanged_since(changes) is not None,
             problems=tuple(problems),
             deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
-            recovered=_has_scan_failure(stored.history) and not _has_scan_failure(after),
+            recovered=_has_scan_failure(scan.before) and not _has_scan_failure(after),
+            unsaved_notices=(*(() if alerted else changes.notices), _HISTORY_NOT_SAVED)
+            if changes.is_alert_due and scan.saved is None
+            else (),
         )
 
-    def _load_history(self, document: ScanReport) -> VersionedHistory:
-        return self._apply_owner(history_store.load_history(self._bucket, document.stack_id))
+    def _record_scan(
+        self,
+        evidence: ScanEvidence,
+        attribute: AttributeChanges | None,
+        problems: list[str],
+        *,
+        is_muted: bool,
+    ) -> _RecordedScan:
+        """Apply the scan to the history and save it, with a mark on the findings about to be alerted."""
+        document = evidence.document
+        stored = self._try(lambda: load_history(self._bucket, document.stack_id), problems)
+        before = stored.history if stored else FindingHistory(stack=document.stack, region=document.region)
+        actors: dict[str, ChangeActor] = {}
+        if attribute and not document.during_deployment:
+            actors = self._find_actors(apply_scan(before, evidence), attribute)
+        changes = AlertableChanges()
 
-    def _apply_owner(self, stored: VersionedHistory) -> VersionedHistory:
-        if self.owner is None:
-            return stored
-        owner = self._redactor.sanitize_text(self.owner)
-        return replace(stored, history=stored.history.model_copy(update={"owner": owner}))
+        def update(history: FindingHistory) -> FindingHistory:
+            nonlocal changes
+            history = apply_attributions(apply_scan(history, evidence), actors)
+            if self.owner is not None:
+                history = history.model_copy(update={"owner": self._redactor.sanitize_text(self.owner)})
+            changes = find_alertable_changes(
+                history,
+                document.finished_at,
+                reminders=self._reminders,
+                deploying=bool(document.during_deployment),
+                is_in_scope=evidence.is_in_scope,
+            )
+            history = track_deferral(history, changes, is_partial=document.is_partial)
+            will_alert = changes.is_alert_due and not is_muted
+            return mark_sending(history, changes, document.scan_id) if will_alert else history
+
+        save = partial(update_history, self._bucket, document.stack_id)
+        if stored and (saved := self._try(partial(save, stored, update), problems)):
+            return _RecordedScan(before=before, after=saved.history, changes=changes, saved=saved)
+        after = update(before)
+        # The stored history still has these findings as alerted, so their return would be silent.
+        return _RecordedScan(before=before, after=after, changes=replace(changes, over=()), saved=None)
+
+    def _record_deliveries(
+        self, document: ScanReport, scan: _RecordedScan, dispatched: DispatchResult | None, *, alerted: bool
+    ) -> None:
+        def update(history: FindingHistory) -> FindingHistory:
+            if alerted:
+                history = mark_sent(history, scan.changes, document.scan_id, document.finished_at)
+            return dispatched.apply_to(history) if dispatched else history
+
+        if scan.saved and (alerted or (dispatched and dispatched.results)):
+            update_history(self._bucket, document.stack_id, scan.saved, update)
 
     def _find_actors(self, history: FindingHistory, attribute: AttributeChanges) -> dict[str, ChangeActor]:
         """Attribute new findings. CloudTrail fields are untrusted and may contain secrets."""
@@ -185,30 +242,6 @@ class ReportPublisher:
             ).items()
         }
 
-    def _build_alert(
-        self,
-        document: ScanReport,
-        after: FindingHistory,
-        changes: AlertableChanges,
-        location: ReportLocation | None,
-        problem: str,
-    ) -> Alert | None:
-        # Imported lazily: most scans send no alert.
-        from driftwarden.notifications.alert.message import AlertContext, build_alert
-
-        scanned_findings = _list_scanned_findings(after, changes)
-        context = AlertContext(
-            location=location,
-            changes=changes,
-            unchanged_since=_get_unchanged_since(scanned_findings, changes),
-            storage_error=problem,
-            unscanned_findings=tuple(
-                finding for finding in after.open_findings if finding not in scanned_findings
-            ),
-            owner=after.owner,
-        )
-        return build_alert(document, context)
-
     def _publish_alert(self, message: Alert, problems: list[str]) -> bool:
         from driftwarden.notifications.sinks.sns import publish_to_owner
 
@@ -220,35 +253,6 @@ class ReportPublisher:
             self._record_error(error, problems)
             return False
         return True
-
-    def _save_history(
-        self,
-        document: ScanReport,
-        stored: VersionedHistory,
-        actors: Mapping[str, ChangeActor],
-        mark_outcome: Callable[[FindingHistory, AlertableChanges], FindingHistory],
-        dispatch_result: DispatchResult | None,
-        problems: list[str],
-    ) -> None:
-        """Save the history, reapplying this scan to the latest version after a write conflict."""
-
-        def attempt(base: VersionedHistory) -> bool:
-            after = apply_attributions(apply_scan(base.history, document), actors)
-            changes = _find_changes(base.history, after, document)
-            after = mark_outcome(after, changes)
-            after = dispatch_result.apply_to(after) if dispatch_result else after
-            return history_store.save_history(self._bucket, document.stack_id, after, base.etag)
-
-        def write() -> bool:
-            base = stored
-            for _ in range(_MAX_ATTEMPTS):
-                if attempt(base):
-                    return True
-                base = self._load_history(document)
-            return False
-
-        if self._try(write, problems) is False:
-            log.warning("Finding history was not saved because of repeated conflicts with concurrent scans")
 
     def _try(self, operation: Callable[[], T], problems: list[str]) -> T | None:
         try:
@@ -267,10 +271,20 @@ def _has_scan_failure(history: FindingHistory) -> bool:
     return any(finding.logical_id == SCAN_FAILURE_ID for finding in history.open_findings)
 
 
-def _find_changes(before: FindingHistory, after: FindingHistory, document: ScanReport) -> AlertableChanges:
-    return find_alertable_changes(
-        before, after, deploying=bool(document.during_deployment), is_partial=document.is_partial
+def _build_alert(
+    document: ScanReport, scan: _RecordedScan, location: ReportLocation | None, storage_error: str
+) -> Alert | None:
+    # Imported lazily: most scans send no alert.
+    from driftwarden.notifications.alert.message import AlertContext, build_alert
+
+    context = AlertContext(
+        location=location,
+        changes=scan.changes,
+        unchanged_since=_get_unchanged_since(scan.changes),
+        storage_error=storage_error,
+        owner=scan.after.owner,
     )
+    return build_alert(document, context)
 
 
 def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
@@ -285,11 +299,7 @@ def _render_html(document: ScanReport) -> bytes | None:
     return FORMATS["html"]([scan]) if scan else None
 
 
-def _list_scanned_findings(history: FindingHistory, changes: AlertableChanges) -> list[TrackedFinding]:
-    return [finding for finding in history.open_findings if finding.key not in (changes.unscanned_keys or ())]
-
-
-def _get_unchanged_since(scanned_findings: Sequence[TrackedFinding], changes: AlertableChanges) -> str | None:
-    if changes.unnotified or changes.over:
+def _get_unchanged_since(changes: AlertableChanges) -> str | None:
+    if changes.change != "persisting":
         return None
-    return max((finding.since for finding in scanned_findings), default=None)
+    return max((finding.since for finding in changes.listed), default=None)

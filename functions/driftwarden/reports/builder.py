@@ -1,20 +1,32 @@
 """Builds the stored report of a completed or failed scan."""
 
 from collections import Counter
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
 from driftwarden.core.errors import summarize_error
 from driftwarden.core.exit_codes import DRIFTED, compute_exit_code, get_not_compared_cause
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import (
+    Finding,
     Outcome,
+    Path,
+    SeverityLevel,
     StackRef,
     StackReport,
     StateOrigin,
 )
-from driftwarden.reports.document import SCHEMA_VERSION, ScanMetadata, ScanReport, ScanSummary, StateObject
+from driftwarden.reports.document import (
+    SCHEMA_VERSION,
+    Notice,
+    ScanMetadata,
+    ScanReport,
+    ScanSummary,
+    StateObject,
+)
 from driftwarden.reports.stack import build_stack_object
 from driftwarden.secrets.redact import Redactor
 from driftwarden.version import __version__
@@ -46,8 +58,10 @@ def build_scan_report(
                 else {}
             ),
             **({"snapshotReset": True} if report.snapshot_reset else {}),
+            **({"snapshotId": report.snapshot_id} if report.snapshot_id else {}),
+            **({"uncomparedPaths": paths} if (paths := _list_uncompared_paths(report)) else {}),
         }
-    )
+    ).add_notices(_iter_notices(report, redactor))
 
 
 def build_failure_report(
@@ -120,3 +134,37 @@ def _list_reasons(report: StackReport) -> list[dict[str, str]]:
         for finding in report.findings
         if finding.reason and get_not_compared_cause(finding) is not None
     ]
+
+
+def _list_uncompared_paths(report: StackReport) -> dict[str, list[str]]:
+    return {
+        to_json_value(finding.logical_id): [format_path(path) for path in finding.uncompared_paths]
+        for finding in report.findings
+        if finding.uncompared_paths
+    }
+
+
+def _iter_notices(report: StackReport, redactor: Redactor) -> Iterator[Notice]:
+    for message in report.corrupt_objects:
+        yield Notice(kind="corruptObject", message=to_json_value(redactor.sanitize_text(message)))
+    for finding in report.findings:
+        for path, level, effect in _iter_hidden(finding):
+            if level.is_at_least(SeverityLevel.HIGH):
+                location = f"{finding.logical_id} {format_path(path)}".rstrip()
+                message = redactor.sanitize_text(f"A {level.value} finding on {location} is {effect}.")
+                yield Notice(
+                    kind="findingHidden",
+                    message=to_json_value(message),
+                    severity=level,
+                    logical_id=to_json_value(finding.logical_id),
+                )
+
+
+def _iter_hidden(finding: Finding) -> Iterator[tuple[Path, SeverityLevel, str]]:
+    """Yield the path, built-in level and rule effect of each difference that a rule ignores or lowers."""
+    for item in finding.ignored:
+        if item.change.severity:
+            yield item.change.path, item.change.severity.level, f"hidden by an ignore rule ({item.reason})"
+    for path, severity in (((), finding.deletion), *((c.path, c.severity) for c in finding.changes)):
+        if severity and severity.built_in_level and not severity.level.is_at_least(severity.built_in_level):
+            yield path, severity.built_in_level, f"lowered to {severity.level.value} by a severity rule"

@@ -4,6 +4,7 @@ Run this module to regenerate `report.schema.json` from the models.
 """
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -216,10 +217,20 @@ class HistoryEntry(ResourceEntry):
     who: ChangeActor | None = None
 
 
+class Notice(JsonModel):
+    """A condition other than drift that is alerted once. `message` is redacted and identifies the notice."""
+
+    kind: Literal["corruptObject", "rulesChanged", "findingHidden", "historyNotSaved"]
+    message: str
+    severity: SeverityLevel = SeverityLevel.HIGH
+    logical_id: str = ""
+
+
 class ScanReport(JsonModel):
     """The report of one scan of a stack. A failed scan has `error` instead of `report`.
 
     `scannedResources` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
+    `uncomparedPaths` lists, by logical id, the child collections that could not be listed.
     """
 
     schema_version: Literal[2]
@@ -238,6 +249,9 @@ class ScanReport(JsonModel):
     error: ScanFailure | None = None
     during_deployment: str = ""
     snapshot_reset: bool = False
+    snapshot_id: str = ""
+    uncompared_paths: dict[str, list[str]] = Field(default={})
+    notices: list[Notice] = Field(default=[])
     scanned_resources: list[str] = Field(default=[])
     finding_history: list[HistoryEntry] = Field(default=[])
 
@@ -266,6 +280,11 @@ class ScanReport(JsonModel):
     def is_partial(self) -> bool:
         """Whether the scan was limited to selected resources."""
         return bool(self.scanned_resources)
+
+    def add_notices(self, notices: Iterable[Notice]) -> "ScanReport":
+        """Return the report with the notices appended, without duplicates."""
+        combined = list(dict.fromkeys((*self.notices, *notices)))
+        return self.model_copy(update={"notices": combined}) if combined else self
 
     def covers(self, logical_id: str) -> bool:
         """Return whether a resource is in the scope of the scan."""

@@ -30,6 +30,10 @@ def merge_reports(
         fields["reasons"] = sorted(reasons, key=lambda reason: reason.logical_id)
     if any(part.snapshot_reset for part in parts):
         fields["snapshot_reset"] = True
+    if len(snapshot_ids := {part.snapshot_id for part in parts} - {""}) == 1:
+        fields["snapshot_id"] = snapshot_ids.pop()
+    if paths := {name: paths for part in parts for name, paths in part.uncompared_paths.items()}:
+        fields["uncompared_paths"] = paths
     if deploying := next((part.during_deployment for part in parts if part.during_deployment), ""):
         fields["during_deployment"] = deploying
     return ScanReport(
@@ -44,7 +48,7 @@ def merge_reports(
         summary=_sum_summaries([part.summary for part in parts]),
         report=_merge_stack_objects([part.report for part in parts if part.report], [*warnings]),
         **fields,
-    )
+    ).add_notices(notice for part in parts for notice in part.notices)
 
 
 def _sum_summaries(summaries: Sequence[ScanSummary]) -> ScanSummary:

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.model import Finding, IgnoredChange, NotComparedCause, Outcome, SeverityLevel
 from driftwarden.reports.history.lifecycle import MAX_TRACKED_FINDINGS
-from driftwarden.reports.history.model import FindingHistory, FindingState
+from driftwarden.reports.history.model import AlertedStatus, FindingHistory, FindingState
 from tests.unit.reports.timelines import (
     HOUR,
     Factory,
@@ -47,7 +47,9 @@ class TestAlertPolicy:
     def test_increased_severity_alerts(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
         (tracked,) = timeline.history.findings
-        lower = tracked.model_copy(update={"level": SeverityLevel.LOW})
+        lower = tracked.model_copy(
+            update={"alerted": AlertedStatus(level=SeverityLevel.LOW, digest=tracked.digest)}
+        )
         timeline.history = timeline.history.model_copy(update={"findings": [lower]})
         assert get_logical_ids(timeline.scan(make_drifted()).raised) == ["Queue"]
 
@@ -103,9 +105,9 @@ class TestResolution:
         timeline.scan(make_clean(), alert_fails=True)
         assert get_logical_ids(timeline.scan(make_clean()).over) == ["Queue"]
 
-    def test_no_alert_if_finding_was_never_alerted(self, timeline: ScanTimeline) -> None:
+    def test_end_is_alerted_if_a_failed_alert_may_have_arrived(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), alert_fails=True)
-        assert not timeline.scan(make_clean()).is_alert_due
+        assert get_logical_ids(timeline.scan(make_clean()).over) == ["Queue"]
 
     @pytest.mark.parametrize("cause", NotComparedCause)
     def test_uncompared_resource_is_unknown(self, timeline: ScanTimeline, cause: NotComparedCause) -> None:
@@ -150,10 +152,10 @@ class TestResolution:
         timeline.scan(make_drifted())
         assert get_logical_ids(timeline.scan(make_clean("Other")).over) == ["Queue"]
 
-    def test_changed_state_means_accepted(self, timeline: ScanTimeline) -> None:
+    def test_state_write_is_no_acceptance(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
         timeline.scan(make_clean(), etag="e2")
-        assert timeline.states == {"Queue.VisibilityTimeout": "accepted"}
+        assert timeline.states == {"Queue.VisibilityTimeout": "resolved"}
 
     def test_ignore_rule_closes_without_alert(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
@@ -172,8 +174,8 @@ def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> N
 def test_flapping_suppresses_alerts_until_stable(timeline: ScanTimeline) -> None:
     timeline.scan(make_drifted())
     results = [timeline.scan(make_clean() if n % 2 == 0 else make_drifted()) for n in range(8)]
-    assert [bool(changes.flapping) for changes in results] == [n == 2 for n in range(8)]
-    assert [changes.is_alert_due for changes in results[3:]] == [False] * 5
+    assert [changes.is_alert_due for changes in results] == [True] * 4 + [False] * 4
+    assert [bool(changes.flapping) for changes in results[:4]] == [False, False, False, True]
     assert not timeline.scan(make_drifted(), after=timedelta(hours=20)).is_alert_due
     timeline.scan(make_drifted(), after=timedelta(hours=12))
     assert get_logical_ids(timeline.scan(make_drifted(aws=90)).changed) == ["Queue"]
@@ -192,7 +194,7 @@ class TestDuringDeployment:
 
     def test_deferral_ends_after_two_hours(self, timeline: ScanTimeline) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}
-        assert not any(timeline.scan(make_drifted(), **locked).is_alert_due for _ in range(3))
+        assert not any(timeline.scan(make_drifted(), **locked).is_alert_due for _ in range(2))
         assert timeline.scan(make_drifted(), **locked).is_alert_due
 
 

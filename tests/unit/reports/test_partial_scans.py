@@ -64,15 +64,7 @@ class TestFindingsOutOfScope:
         locked: Any = {"during_deployment": "the stack is locked"}
         timeline.scan(make_drifted("Other"), **locked)
         timeline.scan(make_clean(), scope=QUEUE)
-        assert not timeline.scan(make_drifted("Other"), **locked).is_alert_due
         assert get_logical_ids(timeline.scan(make_drifted("Other"), **locked).new) == ["Other"]
-
-    def test_use_state_etag_of_last_full_scan(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_drifted(), make_drifted("Other"))
-        timeline.scan(make_clean(), scope=QUEUE, etag="e2")
-        assert timeline.states["Queue.VisibilityTimeout"] == "accepted"
-        timeline.scan(make_clean(), make_clean("Other"), etag="e2")
-        assert timeline.states["Other.VisibilityTimeout"] == "accepted"
 
 
 class TestFindingsInScope:

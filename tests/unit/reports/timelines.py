@@ -13,9 +13,11 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.alert_policy import (
     AlertableChanges,
     find_alertable_changes,
-    mark_not_notified,
-    mark_notified,
+    mark_sending,
+    mark_sent,
+    track_deferral,
 )
+from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.lifecycle import apply_scan
 from driftwarden.reports.history.model import FindingHistory
 
@@ -50,12 +52,16 @@ class ScanTimeline:
         return self.apply(document, alert_fails=alert_fails)
 
     def apply(self, document: ScanReport, *, alert_fails: bool = False) -> AlertableChanges:
-        before, after = self.history, apply_scan(self.history, document)
+        evidence, now = ScanEvidence(document), document.finished_at
+        history = apply_scan(self.history, evidence)
         changes = find_alertable_changes(
-            before, after, deploying=bool(document.during_deployment), is_partial=document.is_partial
+            history, now, deploying=bool(document.during_deployment), is_in_scope=evidence.is_in_scope
         )
-        mark_outcome = mark_not_notified if alert_fails or not changes.is_alert_due else mark_notified
-        self.history = FindingHistory.model_validate_json(mark_outcome(after, changes).to_json_bytes())
+        history = track_deferral(history, changes, is_partial=document.is_partial)
+        if changes.is_alert_due:
+            history = mark_sending(history, changes, "scan")
+            history = history if alert_fails else mark_sent(history, changes, "scan", now)
+        self.history = FindingHistory.model_validate_json(history.to_json_bytes())
         return changes
 
     @property

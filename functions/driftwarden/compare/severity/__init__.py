@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import date
 
 from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import Outcome, ResourceState, StackReport
+from driftwarden.core.model import Finding, Outcome, ResourceState, StackReport
 
 __all__ = ["classify_report"]
 
@@ -28,6 +28,8 @@ def classify_report(
         today: The date used to check whether an override has expired.
         account: The stack's account id, used to recognize cross-account access.
     """
+    if any(finding.ignored for finding in report.findings):
+        report = replace(report, findings=tuple(_classify_ignored(f, records) for f in report.findings))
     if all(
         finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.appeared
         for finding in report.findings
@@ -39,4 +41,18 @@ def classify_report(
 
     return apply_overrides(
         replace(report, findings=classify_findings(report.findings, records, account)), overrides, today
+    )
+
+
+def _classify_ignored(finding: Finding, records: Mapping[str, ResourceState]) -> Finding:
+    """Give ignored changes their built-in severity, so that hiding a severe one can be alerted."""
+    if not finding.ignored:
+        return finding
+    from driftwarden.compare.severity.classify import classify_findings
+
+    changes = tuple(item.change for item in finding.ignored)
+    (classified,) = classify_findings((replace(finding, outcome=Outcome.DRIFTED, changes=changes),), records)
+    by_path = {change.path: change for change in classified.changes}
+    return replace(
+        finding, ignored=tuple(replace(item, change=by_path[item.change.path]) for item in finding.ignored)
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 
 
 def format_timestamp(value: datetime) -> str:
@@ -13,3 +13,8 @@ def format_timestamp(value: datetime) -> str:
 def parse_timestamp(text: str) -> datetime:
     """Parse an ISO 8601 timestamp such as `2025-01-31T08:15:00Z`."""
     return datetime.fromisoformat(text)
+
+
+def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
+    """Return whether `interval` has passed. A `since` in the future is corrupt and counts as passed."""
+    return not timedelta(0) <= parse_timestamp(now) - parse_timestamp(since) < interval

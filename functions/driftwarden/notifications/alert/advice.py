@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections.abc import Iterable
 from typing import Final
 
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.model import NotComparedCause
-from driftwarden.reports.document import ScanReport
+from driftwarden.reports.document import Notice, ScanReport
 
 _ADVICE_BY_CAUSE: Final = {
     NotComparedCause.READ_FAILED: "Failed reads: grant the scanner the action listed with the resource; "
@@ -18,6 +19,16 @@ _ADVICE_BY_CAUSE: Final = {
     NotComparedCause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
     NotComparedCause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, "
     "or restore an earlier ",
+}
+_REVIEW_RULES: Final = (
+    "Confirm that the rules in _driftwarden/ignore.toml in the state bucket are intended, "
+    "and remove those that are not."
+)
+_ADVICE_BY_NOTICE: Final = {
+    "rulesChanged": _REVIEW_RULES,
+    "findingHidden": _REVIEW_RULES,
+    "corruptObject": "Find out what wrote the corrupt object, using the bucket's versions and access logs.",
+    "historyNotSaved": "If this repeats, search the scanner's log for the failed S3 request.",
 }
 _CAUSE_ALIASES: Final = {NotComparedCause.UNREADABLE_MAP: NotComparedCause.UNREADABLE_RECORD}
 
@@ -52,6 +63,11 @@ def list_next_steps(document: ScanReport) -> list[str]:
     if document.exit_status == CLEAN:
         return ["No action is needed."]
     return [*_list_drift_steps(document), *_list_coverage_steps(document)]
+
+
+def list_notice_steps(notices: Iterable[Notice]) -> list[str]:
+    """List the recommended action for each kind of notice."""
+    return list(dict.fromkeys(_ADVICE_BY_NOTICE[notice.kind] for notice in notices))
 
 
 def _list_drift_steps(document: ScanReport) -> list[str]:

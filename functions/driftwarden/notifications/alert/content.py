@@ -9,14 +9,14 @@ from typing import Any, Final, Literal, TypeAlias
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.notifications.alert.advice import explain_outcome, list_next_steps
+from driftwarden.notifications.alert.advice import explain_outcome, list_next_steps, list_notice_steps
 from driftwarden.notifications.alert.severities import SeverityIndex
 from driftwarden.reports.document import ChangeEntry, ResourceEntry, ScanReport
 from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.reports.storage.location import ReportLocation
 
-AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved"]
+AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved", "notice"]
 
 _MAX_NAME_LENGTH: Final = 255
 _MAX_TEXT_LENGTH: Final = 600
@@ -33,7 +33,6 @@ class AlertContext:
         unchanged_since: For a reminder, when the findings last changed (ISO 8601).
         storage_error: Redacted reason why the report could not be stored.
         changes: The finding changes that triggered the alert.
-        unscanned_findings: Open findings outside the scope of a partial scan.
         owner: Owner of the stack, if known.
     """
 
@@ -41,22 +40,34 @@ class AlertContext:
     unchanged_since: str | None = None
     storage_error: str = ""
     changes: AlertableChanges | None = None
-    unscanned_findings: tuple[TrackedFinding, ...] = ()
     owner: str = ""
+
+    @property
+    def unscanned_findings(self) -> list[TrackedFinding]:
+        """Open findings outside the scope of a partial scan."""
+        return [finding for finding in (self.changes.unscanned if self.changes else ()) if finding.is_open]
+
+    @property
+    def unverified_findings(self) -> list[TrackedFinding]:
+        """Open findings in the scope of the scan that it could not check, most severe first."""
+        findings = (*self.changes.listed, *self.changes.deferred) if self.changes else ()
+        return sorted((f for f in findings if f.state is FindingState.UNKNOWN), key=lambda f: f.level.rank)
 
 
 def get_stack_exit_status(document: ScanReport, context: AlertContext) -> int:
-    """Combine the scan's exit status with that of open findings outside its scope."""
+    """Combine the scan's exit status with that of open findings that it did not check."""
     unscanned_statuses = {DRIFTED if finding.type else INCOMPLETE for finding in context.unscanned_findings}
+    if context.unverified_findings:
+        unscanned_statuses.add(INCOMPLETE)
     return min((status for status in (document.exit_status, *unscanned_statuses) if status), default=CLEAN)
 
 
-def get_alert_kind(document: ScanReport, status: int) -> AlertKind:
+def get_alert_kind(document: ScanReport, context: AlertContext, status: int) -> AlertKind:
     """Map a scan outcome to the value of the `kind` message attribute."""
     if document.error:
         return "failed"
     if status == CLEAN:
-        return "resolved"
+        return "notice" if context.changes and context.changes.notices else "resolved"
     return "incomplete" if status == INCOMPLETE else "drift"
 
 
@@ -66,7 +77,7 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
     status = get_stack_exit_status(document, context)
     return {
         "schemaVersion": document.schema_version,
-        "kind": get_alert_kind(document, status),
+        "kind": get_alert_kind(document, context, status),
         "stack": shorten(document.stack, _MAX_NAME_LENGTH),
         "region": shorten(document.region, _MAX_NAME_LENGTH),
         "account": document.account,
@@ -75,28 +86,42 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
         "startedAt": document.started_at,
         "finishedAt": document.finished_at,
         "exitStatus": status,
-        **_build_severity_fields(document),
+        **_build_severity_fields(document, context),
         **_build_partial_scan_fields(document, context),
         **_build_repeat_fields(context),
-        **_build_history_fields(context),
+        **_build_history_fields(context, limit),
         **({"duringDeployment": document.during_deployment} if document.during_deployment else {}),
         "summary": document.summary.model_dump(by_alias=True),
         **_build_error_fields(document),
         **lists,
         "omitted": omitted,
-        "meaning": explain_outcome(document),
-        "nextSteps": [shorten(step, 2 * _MAX_TEXT_LENGTH) for step in list_next_steps(document)],
+        **_build_advice_fields(document, context),
         "report": _build_report_links(context),
         **_build_html_links(document, context),
     }
 
 
-def _build_severity_fields(document: ScanReport) -> dict[str, Any]:
-    if document.level is None:
-        return {}
+def _build_advice_fields(document: ScanReport, context: AlertContext) -> dict[str, Any]:
+    notices = context.changes.notices if context.changes else ()
+    meaning, steps = explain_outcome(document), list_next_steps(document)
+    if document.exit_status == CLEAN and (context.unverified_findings or context.unscanned_findings):
+        steps = ["Check the findings that are still open; this scan could not show that they ended."]
+        if context.unverified_findings or notices:
+            meaning = "The scan reported no drift, but earlier findings are still open."
+    elif document.exit_status == CLEAN and notices:
+        meaning, steps = "The scan reported no drift, but the notices above need a review.", []
+    steps += list_notice_steps(notices)
+    return {"meaning": meaning, "nextSteps": [shorten(step, 2 * _MAX_TEXT_LENGTH) for step in steps]}
+
+
+def _build_severity_fields(document: ScanReport, context: AlertContext) -> dict[str, Any]:
+    """Return the highest severity of everything in the alert, and the counts of the scan's findings."""
+    counts = {level: count for level, count in document.levels.items() if count}
+    levels = [*counts, *(finding.level for finding in context.unverified_findings)]
+    levels += (notice.severity for notice in (context.changes.notices if context.changes else ()))
     return {
-        "severity": document.level.value,
-        "levels": {level.value: count for level, count in document.levels.items() if count},
+        **({"severity": min(levels, key=lambda level: level.rank).value} if levels else {}),
+        **({"levels": {level.value: count for level, count in counts.items()}} if counts else {}),
     }
 
 
@@ -117,27 +142,42 @@ def _build_repeat_fields(context: AlertContext) -> dict[str, Any]:
     return {"repeat": True, "unchangedSince": since} if since else {"repeat": False}
 
 
-def _build_history_fields(context: AlertContext) -> dict[str, Any]:
+def _build_history_fields(context: AlertContext, limit: int) -> dict[str, Any]:
     changes = context.changes
     if changes is None:
         return {}
-    counts = {
-        name: len(getattr(changes, name))
-        for name in ("new", "changed", "raised", "over", "flapping", "deferred")
+    names = ("new", "changed", "raised", "over", "flapping", "deferred", "notices")
+    counts = {name: len(getattr(changes, name)) for name in names}
+    counts["unverified"] = len(context.unverified_findings)
+    optional = {
+        "flapping": [_build_tracked_fields(finding) for finding in changes.flapping[:limit]],
+        "unverified": [_build_tracked_fields(finding) for finding in context.unverified_findings[:limit]],
+        "notices": [
+            {
+                "kind": notice.kind,
+                "severity": notice.severity.value,
+                "message": shorten(notice.message, 2 * _MAX_TEXT_LENGTH),
+            }
+            for notice in changes.notices[:limit]
+        ],
     }
     return {
         "change": changes.change,
         "news": {name: count for name, count in counts.items() if count},
-        "over": [
-            {
-                "logicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
-                "type": shorten(finding.type, _MAX_NAME_LENGTH),
-                "path": shorten(finding.path, _MAX_NAME_LENGTH),
-                "state": finding.state.value,
-                "firstSeen": finding.first_seen,
-            }
-            for finding in changes.over[:_MAX_SUMMARY_ENTRIES]
-        ],
+        "over": [_build_tracked_fields(finding) for finding in changes.over[:limit]],
+        **{name: entries for name, entries in optional.items() if entries},
+    }
+
+
+def _build_tracked_fields(finding: TrackedFinding) -> dict[str, str]:
+    return {
+        "logicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
+        "type": shorten(finding.type, _MAX_NAME_LENGTH),
+        "path": shorten(finding.path, _MAX_NAME_LENGTH),
+        "severity": finding.level.value,
+        "state": finding.state.value,
+        **({"reason": shorten(finding.end_reason, _MAX_TEXT_LENGTH)} if finding.end_reason else {}),
+        "firstSeen": finding.first_seen,
     }
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.notifications.alert.content import AlertContext, build_alert_content
-from driftwarden.notifications.alert.text import format_alert_text, format_counts
+from driftwarden.notifications.alert.text import format_alert_text, format_clean_summary, format_counts
 from driftwarden.reports.document import ScanReport
 
 __all__ = ["MAX_BYTES", "MAX_SUBJECT_LENGTH", "Alert", "AlertContext", "build_alert"]
@@ -40,9 +40,9 @@ def build_alert(document: ScanReport, context: AlertContext) -> Alert | None:
     """Build the alert for a scan, truncating its lists to fit the SNS size limit.
 
     Returns:
-        The alert, or None if the scan is clean and resolved no findings.
+        The alert, or None if the scan is clean and nothing else is due.
     """
-    if document.exit_status == CLEAN and not (context.changes and context.changes.over):
+    if document.exit_status == CLEAN and not (context.changes and context.changes.is_alert_due):
         return None
     return fit_to_sns_limit(
         lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit)), _LIST_LIMITS
@@ -84,7 +84,7 @@ def _build_from_payload(payload: dict[str, Any]) -> Alert:
 def _format_subject(payload: dict[str, Any]) -> str:
     """Format `[drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
     summary = payload["error"]["class"] if "error" in payload else format_counts(payload["summary"])
-    summary = summary or f"{payload.get('news', {}).get('over', 0):,} resolved"
+    summary = summary or format_clean_summary(payload)
     tail = f" {payload['region']}: {summary}" + (" (unchanged)" if payload["repeat"] else "")
     head = f"[{payload['kind']}] "
     stack, tail = _to_ascii(payload["stack"]), _to_ascii(tail)

@@ -13,7 +13,9 @@ _CHANGE_LABELS: Final = {
     "changed": "changed again",
     "raised": "increased in severity",
     "over": "resolved",
-    "flapping": "flapping (alerts are suppressed until stable for a day)",
+    "flapping": "flapping (further changes at this severity are suppressed until the next reminder)",
+    "notices": "to review",
+    "unverified": "still open but not checked",
     "deferred": "deferred until the deployment ends",
 }
 
@@ -22,9 +24,10 @@ def format_alert_text(content: dict[str, Any]) -> str:
     """Render the payload from `build_alert_content` as plain text."""
     parts = (
         format_alert_header,
+        _format_notices,
         _format_changes,
         _format_deleted,
-        _format_resolved,
+        _format_tracked,
         _format_not_compared,
         _format_partly_compared,
         _format_footer,
@@ -38,6 +41,14 @@ def format_counts(summary: dict[str, int]) -> str:
     return ", ".join(f"{summary[key]:,} {word}" for key, word in labels if summary[key])
 
 
+def format_clean_summary(content: Mapping[str, Any]) -> str:
+    """Say why a scan without findings sends an alert, for example `2 resolved`."""
+    news = content.get("news", {})
+    return ", ".join(
+        f"{news[name]:,} {_CHANGE_LABELS[name]}" for name in ("notices", "unverified", "over") if name in news
+    )
+
+
 def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
     """Yield the summary lines: stack, counts, highest severity and changes since the last alert."""
     label = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
@@ -47,7 +58,7 @@ def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
         yield f"{content['error']['class']}: {content['error']['message']}"
     else:
         summary = content["summary"]
-        yield f"{label}: {format_counts(summary) or 'drift resolved'}."
+        yield f"{label}: {format_counts(summary) or format_clean_summary(content)}."
         yield from _format_partial_scope(content)
         if "levels" in content:
             levels = ", ".join(f"{number:,} {level}" for level, number in content["levels"].items())
@@ -120,15 +131,31 @@ def _format_deleted(content: dict[str, Any]) -> Iterator[str]:
     yield from _format_omitted(content, "deleted", "deleted resources")
 
 
-def _format_resolved(content: dict[str, Any]) -> Iterator[str]:
-    if not content.get("over"):
-        return
-    yield from ("", "RESOLVED")
-    for entry in content["over"]:
-        label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
-        path = f" {entry['path']}" if entry["path"] else ""
-        yield f"  {label}{path}: {entry['state']}, first seen {entry['firstSeen']}"
-    if (more := content["news"]["over"] - len(content["over"])) > 0:
+def _format_notices(content: dict[str, Any]) -> Iterator[str]:
+    if "notices" in content:
+        yield from ("", "NOTICES")
+        yield from (f"  {notice['severity'].upper()}: {notice['message']}" for notice in content["notices"])
+        yield from _format_remainder(content, "notices")
+
+
+def _format_tracked(content: dict[str, Any]) -> Iterator[str]:
+    for name, heading in (
+        ("unverified", "STILL OPEN, NOT CHECKED"),
+        ("flapping", "FLAPPING"),
+        ("over", "RESOLVED"),
+    ):
+        if not content.get(name):
+            continue
+        yield from ("", heading)
+        for entry in content[name]:
+            label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
+            path = f" {entry['path']}" if entry["path"] else ""
+            yield f"  {label}{path}: {entry.get('reason', entry['severity'])}, first seen {entry['firstSeen']}"
+        yield from _format_remainder(content, name)
+
+
+def _format_remainder(content: dict[str, Any], name: str) -> Iterator[str]:
+    if (more := content["news"][name] - len(content[name])) > 0:
         yield f"  ... and {more:,} more."
 
 

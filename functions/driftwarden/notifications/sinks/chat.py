@@ -67,6 +67,8 @@ def _format_header(payload: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
+    for notice in payload.get("notices", []):
+        yield f"*{notice['severity'].upper()}* {_escape(notice['message'])}"
     for entry in _sort_by_severity(payload):
         severity = _find_severity(payload, entry)
         level = f"*{severity['severity'].upper()}* " if severity else ""
@@ -80,6 +82,8 @@ def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
         if actor := severity.get("who"):
             lines.append(f"By {_escape(ChangeActor.model_validate(actor).description)}")
         yield "\n".join(lines)
+    for entry in payload.get("unverified", []):
+        yield f"Still open, not checked: {_format_resource(entry)} {_escape(entry['path'])}".rstrip()
     for entry in payload.get("over", []):
         yield f"Closed ({entry['state']}): {_format_resource(entry)} {_escape(entry['path'])}".rstrip()
 

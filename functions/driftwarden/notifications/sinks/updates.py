@@ -92,8 +92,11 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
     if not finding.is_open:
         return finding.state.value
+    # With `since`, a reopened finding is sent even if the delivery of its end was not recorded.
     actor_flag = " who" if finding.who else ""
-    return f"{finding.level.value} {finding.digest[:12]}{actor_flag} {refresh_period}".rstrip()
+    return (
+        f"{finding.level.value} {finding.digest[:12]}{actor_flag} {finding.since} {refresh_period}".rstrip()
+    )
 
 
 def _is_open(fingerprint: str) -> bool:
@@ -108,7 +111,7 @@ def _index_rows(document: ScanReport) -> dict[str, FindingRow]:
 def _build_history_row(finding: TrackedFinding, document: ScanReport) -> FindingRow:
     """Build a row for a closed or scan-health finding, which the report does not list."""
     kind: FindingKind = "closed" if finding.type else "recovered"
-    reason = ""
+    reason = finding.end_reason
     if finding.is_open:
         kind, reason = _describe_scan_health(finding, document)
     return FindingRow(

@@ -6,13 +6,12 @@ Write-once documents use conditional writes. Encryption at rest is the bucket's 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, TypeVar
+from typing import TypeVar
 
 from pydantic import ValidationError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import get_error_code
-from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.errors import PlanMismatch, UnknownPlan
 from driftwarden.core.json_model import StoredModel
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval import keys
@@ -27,13 +26,9 @@ from driftwarden.remediation.approval.documents import (
 from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
 from driftwarden.remediation.digest import compute_digest
 from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
-
-_PRECONDITION_FAILED: Final = "PreconditionFailed"
-# Returned during a concurrent write to the same key. A retry shows which writer won.
-_CONFLICT: Final = "ConditionalRequestConflict"
-_MAX_ATTEMPTS: Final = 4
 
 M = TypeVar("M", bound=StoredModel)
 
@@ -152,16 +147,11 @@ class AuditStore:
         Raises:
             AlreadyDecided: Another writer replaced the object first.
         """
-        try:
-            self._put(
-                keys.build_decision_key(decision.plan_id, decision.number), decision, IfMatch=forged_etag
-            )
-        except PublishError as error:
-            if get_error_code(error.__cause__) not in (_PRECONDITION_FAILED, _CONFLICT):
-                raise
+        key = keys.build_decision_key(decision.plan_id, decision.number)
+        if not put_if_unchanged(self._bucket, key, decision.to_json_bytes(), forged_etag):
             raise build_already_decided_error(
                 self.get_decision(decision.plan_id, decision.number) or decision
-            ) from error
+            )
 
     def put_initial_result(self, result: ResourceResult) -> None:
         """Record that a resource's revert has started, unless it already has a result."""
@@ -213,21 +203,10 @@ class AuditStore:
 
     def _put_if_absent(self, key: str, document: StoredModel) -> bool:
         """Write the object unless it exists, and return whether it was written."""
-        for attempt in range(1, _MAX_ATTEMPTS + 1):
-            try:
-                self._put(key, document, IfNoneMatch="*")
-            except PublishError as error:
-                code = get_error_code(error.__cause__)
-                if code == _PRECONDITION_FAILED:
-                    return False
-                if code != _CONFLICT or attempt == _MAX_ATTEMPTS:
-                    raise
-            else:
-                return True
-        raise AssertionError("the last attempt returns or raises")
+        return put_if_unchanged(self._bucket, key, document.to_json_bytes(), None) is not None
 
-    def _put(self, key: str, document: StoredModel, **condition: str) -> None:
-        self._bucket.put(key, document.to_json_bytes(), **condition)
+    def _put(self, key: str, document: StoredModel) -> None:
+        self._bucket.put(key, document.to_json_bytes())
 
     def _get(self, key: str, model: type[M]) -> M | None:
         stored = self._bucket.get(key)

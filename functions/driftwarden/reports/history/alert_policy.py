@@ -1,164 +1,205 @@
-"""Alert policy: alert when a finding opens, changes or closes, and send reminders in between."""
+"""Alert policy: an alert is due while a finding differs from what subscribers were last told.
+
+The policy looks at states, not at transitions, so an alert that is deferred or fails simply stays due. A
+sender saves `mark_sending` before it publishes and `mark_sent` afterwards. If it stops in between, the next
+sender repeats the current state.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.history.model import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.document import Notice
+from driftwarden.reports.history.model import AlertedStatus, FindingHistory, FindingState, TrackedFinding
 
 AlertTrigger: TypeAlias = Literal["new", "changed", "resolved", "persisting"]
+ReminderIntervals: TypeAlias = Mapping[SeverityLevel, timedelta]
+"""Time between reminders for an unchanged finding. Zero alerts on every scan, also during a deployment."""
 
-REMINDER_INTERVALS: Final[Mapping[SeverityLevel, timedelta]] = {
+REMINDER_INTERVALS: Final[ReminderIntervals] = {
     SeverityLevel.CRITICAL: timedelta(hours=4),
     SeverityLevel.HIGH: timedelta(hours=24),
     SeverityLevel.MEDIUM: timedelta(days=7),
     SeverityLevel.LOW: timedelta(days=7),
 }
-"""Time between reminders for an unchanged finding."""
 MAX_DEFERRAL: Final = timedelta(hours=2)
-"""Limits how long a stale deployment lock can suppress alerts."""
+"""Limits how long a stale deployment lock can delay alerts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlertableChanges:
-    """Findings grouped by the reason to alert on them.
+    """Findings grouped by the reason to alert on them, most severe first.
 
     Attributes:
         raised: Findings whose severity increased.
-        over: Previously alerted findings that closed.
+        over: Closed findings that subscribers may believe to be open.
+        unchanged: Open findings that an alert would list, but that do not trigger one.
         deferred: Findings deferred until the running deployment ends.
-        unscanned_keys: Keys of the findings that a partial scan left unchanged; None after a full scan.
+        unscanned: Findings outside the scan's scope that are open, or whose end was not alerted yet.
     """
 
     new: tuple[TrackedFinding, ...] = ()
     changed: tuple[TrackedFinding, ...] = ()
     raised: tuple[TrackedFinding, ...] = ()
     over: tuple[TrackedFinding, ...] = ()
-    flapping: tuple[TrackedFinding, ...] = ()
     reminders: tuple[TrackedFinding, ...] = ()
+    unchanged: tuple[TrackedFinding, ...] = ()
     deferred: tuple[TrackedFinding, ...] = ()
-    unscanned_keys: frozenset[str] | None = None
+    unscanned: tuple[TrackedFinding, ...] = ()
+    notices: tuple[Notice, ...] = ()
 
     @property
     def is_alert_due(self) -> bool:
         """Whether an alert should be published."""
-        return bool(self.unnotified or self.over or self.reminders)
+        return bool(self.unnotified or self.over or self.reminders or self.notices)
 
     @property
     def unnotified(self) -> tuple[TrackedFinding, ...]:
-        """The new, changed, escalated and flapping findings."""
-        return (*self.new, *self.changed, *self.raised, *self.flapping)
+        """The new, changed and escalated findings."""
+        return (*self.new, *self.changed, *self.raised)
+
+    @property
+    def listed(self) -> tuple[TrackedFinding, ...]:
+        """The open findings that count as alerted once the alert is published."""
+        return (*self.unnotified, *self.reminders, *self.unchanged)
+
+    @property
+    def flapping(self) -> tuple[TrackedFinding, ...]:
+        """The findings for which the alert announces suppression."""
+        return tuple(finding for finding in self.listed if finding.is_flapping)
 
     @property
     def change(self) -> AlertTrigger:
         """The value of the `change` message attribute, for SNS filter policies."""
-        if self.new:
+        if self.new or self.notices:
             return "new"
-        if self.changed or self.raised or self.flapping:
+        if self.changed or self.raised:
             return "changed"
         return "resolved" if self.over else "persisting"
 
 
 def find_alertable_changes(
-    before: FindingHistory, after: FindingHistory, *, deploying: bool = False, is_partial: bool = False
+    history: FindingHistory,
+    now: str,
+    *,
+    reminders: ReminderIntervals = REMINDER_INTERVALS,
+    deploying: bool = False,
+    is_in_scope: Callable[[TrackedFinding], bool] = lambda _: True,
 ) -> AlertableChanges:
-    """Compare two versions of a history and group the findings that need an alert.
+    """Group the findings of a history by why they need an alert.
 
     Args:
-        before: History before the scan.
-        after: History after the scan.
+        history: The history after the latest scan.
+        now: Current time (ISO 8601).
+        reminders: Intervals that override the defaults.
         deploying: Defer all but critical findings, for at most `MAX_DEFERRAL`.
-        is_partial: Ignore the findings that the scan left unchanged.
+        is_in_scope: Selects the findings that the alert may speak for.
     """
-    previous = {finding.key: finding for finding in before.findings}
-    unscanned_keys = frozenset(
-        finding.key for finding in after.findings if is_partial and previous.get(finding.key) == finding
-    )
-    groups: dict[str, list[TrackedFinding]] = {}
-    defer = deploying and not _is_deferral_expired(after)
-    for finding in after.findings:
-        if finding.key in unscanned_keys:
-            continue
-        kind = _classify(previous.get(finding.key), finding, after.updated_at)
-        if kind and defer and finding.level is not SeverityLevel.CRITICAL:
-            kind = "deferred"
-        if kind:
-            groups.setdefault(kind, []).append(finding)
-    by_kind = {name: _sort_by_severity(findings) for name, findings in groups.items()}
-    return AlertableChanges(**by_kind, unscanned_keys=unscanned_keys if is_partial else None)
-
-
-def mark_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
-    """Return the history with `last_alerted` set on open findings, except deferred and unscanned ones."""
-    excluded_keys = {finding.key for finding in changes.deferred} | (changes.unscanned_keys or set())
-    findings = [
-        finding.model_copy(update={"last_alerted": after.updated_at})
-        if finding.is_open and finding.key not in excluded_keys
-        else finding
-        for finding in after.findings
-    ]
-    return after.model_copy(
-        update={"findings": findings, "deferred_since": _get_deferral_start(after, changes)}
+    defer = deploying and not has_elapsed(history.deferred_since or now, now, MAX_DEFERRAL)
+    groups: dict[str, list[TrackedFinding]] = defaultdict(list)
+    for finding in sorted(filter(_is_alertable, history.findings), key=lambda finding: finding.level.rank):
+        interval = reminders.get(finding.level, REMINDER_INTERVALS[finding.level])
+        is_reminder_due = not finding.last_alerted or has_elapsed(finding.last_alerted, now, interval)
+        group = _find_difference(finding) or ("reminders" if is_reminder_due else "unchanged")
+        if not is_in_scope(finding):
+            group = "unscanned"
+        elif _is_suppressed(finding) and not is_reminder_due:
+            group = "unchanged" if finding.is_open else "suppressed"
+        elif defer and interval and group != "unchanged" and finding.level is not SeverityLevel.CRITICAL:
+            group = "deferred"
+        groups[group].append(finding)
+    suppressed = groups.pop("suppressed", [])
+    has_drift = any(f.is_drift and f.type and is_in_scope(f) for f in history.open_findings)
+    if not has_drift and (history.pending_notices or groups.keys() - {"unchanged", "deferred", "unscanned"}):
+        # An alert that shows no drift ends every finding in the reader's mind.
+        groups["over"] += suppressed
+    return AlertableChanges(
+        **{name: tuple(findings) for name, findings in groups.items()}, notices=tuple(history.pending_notices)
     )
 
 
-def mark_awaiting_digest(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
-    """Return the history with only the deferral time updated, leaving alerts to the fleet digest."""
-    return after.model_copy(update={"deferred_since": _get_deferral_start(after, changes)})
-
-
-def mark_not_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
-    """Return the history to store when no alert was sent, so that the next scan retries a due alert."""
-    if not changes.is_alert_due:
-        return mark_awaiting_digest(after, changes)
-    # Reopen closed findings so that they close again, and treat the others as never alerted.
-    rollbacks: dict[str, dict[str, object]] = {
-        **{finding.key: {"state": FindingState.UNKNOWN} for finding in changes.over},
-        **{finding.key: {"last_alerted": None} for finding in changes.unnotified},
-    }
-    findings = [finding.model_copy(update=rollbacks.get(finding.key, {})) for finding in after.findings]
-    return after.model_copy(update={"findings": findings})
-
-
-def _classify(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> str:
-    """Return the `AlertableChanges` field that a finding belongs in, or an empty string."""
-    if finding.is_flapping:
-        return "" if previous is not None and previous.is_flapping else "flapping"
-    if not finding.is_open:
-        ended = previous is not None and previous.is_open and finding.state in CLOSED_STATES
-        return "over" if ended and finding.last_alerted else ""
-    if finding.state is FindingState.UNKNOWN:
-        return ""
-    return _classify_open(previous, finding, now)
-
-
-def _classify_open(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> str:
-    if finding.state is FindingState.NEW or finding.last_alerted is None:
-        return "new"
-    if finding.state is FindingState.CHANGED:
-        return "changed"
-    if previous is not None and finding.level.rank < previous.level.rank:
-        return "raised"
-    waited = parse_timestamp(now) - parse_timestamp(finding.last_alerted)
-    return "reminders" if waited >= REMINDER_INTERVALS[finding.level] else ""
-
-
-def _get_deferral_start(after: FindingHistory, changes: AlertableChanges) -> str | None:
+def track_deferral(history: FindingHistory, changes: AlertableChanges, *, is_partial: bool) -> FindingHistory:
+    """Return the history with the time at which the current deferral started."""
+    since = history.deferred_since
     if changes.deferred:
-        return after.deferred_since or after.updated_at
-    return None if changes.unscanned_keys is None else after.deferred_since
+        since = since or history.updated_at
+    elif not is_partial:
+        since = None
+    return history.model_copy(update={"deferred_since": since})
 
 
-def _is_deferral_expired(after: FindingHistory) -> bool:
-    if after.deferred_since is None:
-        return False
-    return parse_timestamp(after.updated_at) - parse_timestamp(after.deferred_since) > MAX_DEFERRAL
+def mark_sending(history: FindingHistory, changes: AlertableChanges, sender: str) -> FindingHistory:
+    """Return the history to save before publishing. `sender` is the id of the scan or fleet run."""
+    affected = (*changes.listed, *changes.over, *changes.deferred, *changes.unscanned)
+    keys = {finding.key for finding in affected if _find_difference(finding)}
+    findings = [
+        finding.model_copy(update={"unconfirmed_by": sender}) if finding.key in keys else finding
+        for finding in history.findings
+    ]
+    return history.model_copy(update={"findings": findings})
 
 
-def _sort_by_severity(findings: Iterable[TrackedFinding]) -> tuple[TrackedFinding, ...]:
-    return tuple(sorted(findings, key=lambda finding: finding.level.rank))
+def mark_sent(history: FindingHistory, changes: AlertableChanges, sender: str, now: str) -> FindingHistory:
+    """Record what a published alert said. `history` may have been updated since `changes` was computed."""
+    sent = {finding.key: finding for finding in (*changes.listed, *changes.over)}
+    return history.model_copy(
+        update={
+            "findings": [
+                _confirm(f, sent[f.key], sender, now) if f.key in sent else f for f in history.findings
+            ],
+            "pending_notices": [
+                notice for notice in history.pending_notices if notice not in changes.notices
+            ],
+        }
+    )
+
+
+def _confirm(finding: TrackedFinding, sent: TrackedFinding, sender: str, now: str) -> TrackedFinding:
+    status = AlertedStatus(level=sent.level, digest=sent.digest, flapping=sent.is_flapping)
+    # With two concurrent senders, it is unknown whose alert arrived last.
+    is_only_sender = finding.unconfirmed_by in ("", sender) and finding.alerted == sent.alerted
+    return finding.model_copy(
+        update={
+            "alerted": status if sent.is_open else None,
+            "last_alerted": now,
+            "unconfirmed_by": "" if is_only_sender else sender,
+        }
+    )
+
+
+def _is_alertable(finding: TrackedFinding) -> bool:
+    if finding.is_open:
+        return finding.is_drift
+    return bool(finding.end_reason and (finding.alerted or finding.unconfirmed_by))
+
+
+def _find_difference(finding: TrackedFinding) -> str:
+    """Return the `AlertableChanges` field for how a finding differs from its last alert, or ""."""
+    alerted = finding.alerted
+    if not finding.is_open:
+        return "over"
+    if alerted is None or (finding.unconfirmed_by and finding.state is FindingState.NEW):
+        return "new"
+    if finding.level.rank < alerted.level.rank:
+        return "raised"
+    is_same = (finding.level, finding.digest) == (alerted.level, alerted.digest)
+    return "" if is_same and not finding.unconfirmed_by else "changed"
+
+
+def _is_suppressed(finding: TrackedFinding) -> bool:
+    """Return whether subscribers were told that the finding is open at this severity and keeps changing."""
+    alerted = finding.alerted
+    return (
+        alerted is not None
+        and alerted.flapping
+        and alerted.level is finding.level
+        and finding.is_flapping
+        and not finding.unconfirmed_by
+        and (finding.is_open or finding.state is FindingState.RESOLVED)
+    )

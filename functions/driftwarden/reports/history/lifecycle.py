@@ -11,13 +11,14 @@ from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.document import ChangeActor, ScanReport, StackObject
+from driftwarden.reports.document import ChangeActor, ScanReport
 from driftwarden.reports.formats.rows import compute_finding_key, iter_finding_rows
+from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.model import (
-    CLOSED_STATES,
     COVERAGE_GAP_ID,
+    END_REASONS,
     FLAPPING_THRESHOLD,
     FLAPPING_WINDOW,
     SCAN_FAILURE_ID,
@@ -25,6 +26,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
+from driftwarden.reports.history.notices import track_notices
 
 ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
 MAX_TRACKED_FINDINGS: Final = 5_000
@@ -34,33 +36,33 @@ TREND_DAYS: Final = 30
 _MASK_WITH_HASH: Final = re.compile(rb"\*\*\* \(#[0-9a-f]+\)")
 
 
-def apply_scan(before: FindingHistory, document: ScanReport) -> FindingHistory:
+def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
     """Return a copy of the history updated with a scan's results.
 
     Findings that could not be checked become unknown. Findings outside the scope of a partial scan are
     unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped first.
     """
+    document = evidence.document
     now = document.finished_at
     previous = {finding.key: finding for finding in before.findings}
     seen = {
         finding.key: _update_present(previous.get(finding.key), finding, now)
-        for finding in _extract_findings(document)
+        for finding in _extract_findings(evidence)
         if not _requires_full_scan(previous.get(finding.key), document)
     }
-    classifier = _AbsentFindingClassifier(before, document)
     absent = (
-        _update_absent(finding, classifier, now) if document.covers(finding.logical_id) else finding
+        _update_absent(finding, evidence, now) if document.covers(finding.logical_id) else finding
         for key, finding in previous.items()
         if key not in seen
     )
     findings = sorted((*seen.values(), *absent), key=_get_retention_rank)[:MAX_TRACKED_FINDINGS]
-    after = before.model_copy(
+    after = track_notices(before, evidence).model_copy(
         update={
             "account": document.account,
             "updated_at": now,
             "scan_id": document.scan_id,
             "findings": findings,
-            **_build_full_scan_fields(document, now),
+            "scanned_at": before.scanned_at if document.is_partial else now,
         }
     )
     return after.model_copy(update={"days": _update_daily_severity(before, after, now)})
@@ -74,12 +76,6 @@ def _requires_full_scan(previous: TrackedFinding | None, document: ScanReport) -
         and previous.is_open
         and previous.logical_id == COVERAGE_GAP_ID
     )
-
-
-def _build_full_scan_fields(document: ScanReport, now: str) -> dict[str, str]:
-    if document.is_partial:
-        return {}
-    return {"scanned_at": now} | ({"state_etag": document.state.etag} if document.state else {})
 
 
 def list_unattributed(history: FindingHistory) -> list[str]:
@@ -122,6 +118,8 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
         finding.model_copy(
             update={
                 "state": FindingState.REVERTED,
+                # The gate reports the revert, so the same edit must alert again if it returns.
+                "unconfirmed_by": f"revert at {now}",
                 "since": now,
                 "transitions": [*_filter_recent(finding.transitions, now), now],
             }
@@ -136,11 +134,8 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
 def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> TrackedFinding:
     if previous is None:
         return finding
-    state, since, transitions = (
-        FindingState.PERSISTING,
-        previous.since,
-        _filter_recent(previous.transitions, now),
-    )
+    previous = _expire_flapping(previous, now)
+    state, since, transitions = FindingState.PERSISTING, previous.since, previous.transitions
     if not previous.is_open:
         state, since, transitions = FindingState.NEW, now, [*transitions, now]
     elif previous.digest != finding.digest:
@@ -153,66 +148,37 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
             "first_seen": previous.first_seen if previous.is_open else now,
             "count": previous.count + 1,
             "last_alerted": previous.last_alerted,
+            "alerted": previous.alerted,
+            "unconfirmed_by": previous.unconfirmed_by,
             "delivered": previous.delivered,
             "who": previous.who if state is FindingState.PERSISTING else None,
         }
     )
 
 
-def _update_absent(
-    previous: TrackedFinding, classifier: "_AbsentFindingClassifier", now: str
-) -> TrackedFinding:
-    state = classifier.classify(previous)
-    transitions = _filter_recent(previous.transitions, now)
-    if state is previous.state:
-        return previous.model_copy(update={"transitions": transitions})
-    if state in CLOSED_STATES:
-        transitions = [*transitions, now]
-    # An unchecked finding may be unchanged, so it keeps its age.
-    since = previous.since if state is FindingState.UNKNOWN else now
-    return previous.model_copy(update={"state": state, "since": since, "transitions": transitions})
+def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -> TrackedFinding:
+    previous = _expire_flapping(previous, now)
+    update: dict[str, Any] = {}
+    state = previous.state if previous.state in END_REASONS else evidence.explain_absence(previous)
+    if state is FindingState.UNKNOWN:
+        # An unchecked finding may be unchanged, so it keeps its age, and an ignored one stays ignored.
+        update["state"] = state if previous.is_open else previous.state
+    elif state is not previous.state:
+        update |= {"state": state, "since": now, "transitions": [*previous.transitions, now]}
+        if state is FindingState.ACCEPTED:
+            update["accepted_by"] = evidence.get_accepting_principal(previous)
+        if state is FindingState.IGNORED:
+            # A notice reports the rule. The finding is new again once no rule hides it.
+            update |= {"alerted": None, "unconfirmed_by": ""}
+    return previous.model_copy(update=update)
 
 
-class _AbsentFindingClassifier:
-    """Determines the new state of tracked findings that the latest scan did not report."""
-
-    def __init__(self, before: FindingHistory, document: ScanReport) -> None:
-        report = document.report
-        self._failed = report is None
-        self._snapshot_unavailable = document.snapshot_reset
-        self._uncompared_ids = set(_iter_uncompared_ids(report)) if report else set()
-        self._ignored = {
-            (entry.logical_id, change.path)
-            for entry in (report.ignored if report else [])
-            for change in entry.changes
-        }
-        self._masked = {(e.logical_id, path) for e in (report.masked if report else []) for path in e.paths}
-        etag = document.state.etag if document.state else ""
-        self._state_changed = bool(before.state_etag and etag and before.state_etag != etag)
-
-    def classify(self, finding: TrackedFinding) -> FindingState:
-        if not finding.is_open and finding.state is not FindingState.IGNORED:
-            return finding.state
-        if (finding.logical_id, finding.path) in self._ignored:
-            return FindingState.IGNORED
-        location = (finding.logical_id, finding.path)
-        is_uncompared = finding.logical_id in self._uncompared_ids or (
-            finding.from_snapshot and self._snapshot_unavailable
-        )
-        if self._failed or is_uncompared or location in self._masked:
-            return finding.state if finding.state is FindingState.IGNORED else FindingState.UNKNOWN
-        is_scan_health = finding.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
-        return FindingState.ACCEPTED if self._state_changed and not is_scan_health else FindingState.RESOLVED
-
-
-def _iter_uncompared_ids(report: StackObject) -> Iterator[str]:
-    for entry in (*report.not_compared, *report.not_supported, *report.skipped):
-        yield entry.logical_id
-
-
-def _extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
+def _extract_findings(evidence: ScanEvidence) -> Iterator[TrackedFinding]:
+    document = evidence.document
     if document.error is not None:
-        yield _create_finding(document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class)
+        yield _create_finding(
+            document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class, type=""
+        )
         return
     if document.report is None:
         return
@@ -223,7 +189,8 @@ def _extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
         if entry["cause"] != "unresolvedToken"
     ]
     if uncompared:
-        yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared)
+        yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
+    listed_only = {(e.logical_id, change.path) for e in document.report.appeared for change in e.changes}
     for row in iter_finding_rows(stack, document.account):
         yield _create_finding(
             document,
@@ -231,7 +198,9 @@ def _extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
             row.path,
             row.severity,
             dict(row.sides),
-            resource_type=row.resource_type,
+            type=row.resource_type,
+            is_drift=(row.logical_id, row.path) not in listed_only,
+            expectation=evidence.get_expectation(row.logical_id, row.path),
             rule=row.rule,
             from_snapshot=bool(row.since),
         )
@@ -243,10 +212,7 @@ def _create_finding(
     path: str,
     level: SeverityLevel,
     content: Any,
-    *,
-    resource_type: str = "",
-    rule: str = "",
-    from_snapshot: bool = False,
+    **fields: Any,
 ) -> TrackedFinding:
     now = document.finished_at
     body = _MASK_WITH_HASH.sub(b"***", dumps(content))
@@ -260,9 +226,7 @@ def _create_finding(
         first_seen=now,
         last_seen=now,
         since=now,
-        type=resource_type,
-        rule=rule,
-        from_snapshot=from_snapshot,
+        **fields,
     )
 
 
@@ -277,11 +241,17 @@ def _update_daily_severity(before: FindingHistory, after: FindingHistory, now: s
     return dict(sorted(days.items())[-TREND_DAYS:])
 
 
+def _expire_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:
+    """Drop old transitions. Once a finding is stable, its next suppression must be announced again."""
+    finding = finding.model_copy(update={"transitions": _filter_recent(finding.transitions, now)})
+    if finding.alerted and finding.alerted.flapping and not finding.is_flapping:
+        return finding.model_copy(update={"alerted": finding.alerted.model_copy(update={"flapping": False})})
+    return finding
+
+
 def _filter_recent(timestamps: list[str], now: str) -> list[str]:
-    start = parse_timestamp(now) - FLAPPING_WINDOW
-    return [timestamp for timestamp in timestamps if parse_timestamp(timestamp) > start][
-        -2 * FLAPPING_THRESHOLD :
-    ]
+    start = format_timestamp(parse_timestamp(now) - FLAPPING_WINDOW)
+    return [timestamp for timestamp in timestamps if start < timestamp <= now][-FLAPPING_THRESHOLD:]
 
 
 def _get_retention_rank(finding: TrackedFinding) -> tuple[bool, int, str]:

@@ -2,14 +2,14 @@
 
 from datetime import timedelta
 from enum import StrEnum
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.json_model import LenientModel
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.document import ChangeActor, HistoryEntry
+from driftwarden.reports.document import ChangeActor, HistoryEntry, Notice
 
 FLAPPING_THRESHOLD: Final = 3
 """Number of state transitions within a day at which a finding counts as flapping."""
@@ -28,6 +28,9 @@ class FindingState(StrEnum):
     RESOLVED = "resolved"
     REVERTED = "reverted"
     ACCEPTED = "accepted"
+    DECLARED = "declared"
+    REPLACED = "replaced"
+    REMOVED = "removed"
     IGNORED = "ignored"
     UNKNOWN = "unknown"
 
@@ -35,7 +38,44 @@ class FindingState(StrEnum):
 OPEN_STATES: Final = frozenset(
     {FindingState.NEW, FindingState.CHANGED, FindingState.PERSISTING, FindingState.UNKNOWN}
 )
-CLOSED_STATES: Final = frozenset({FindingState.RESOLVED, FindingState.REVERTED, FindingState.ACCEPTED})
+END_REASONS: Final = {
+    FindingState.RESOLVED: "the live value matches the expected value again",
+    FindingState.REVERTED: "an approved revert restored the expected value",
+    FindingState.ACCEPTED: "a person accepted the live value",
+    FindingState.DECLARED: "the template changed and now declares the live value",
+    FindingState.REPLACED: "a deployment replaced the resource",
+    FindingState.REMOVED: "the resource left the stack",
+}
+
+_Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
+
+
+class Expectation(LenientModel):
+    """Digests of what defined a finding's expected value when it was last reported. Empty means absent.
+
+    Attributes:
+        resource: The physical id.
+        declared: The template's value at the finding's path.
+        attachments: The resources in the stack that attach rules, policies or children to this one.
+        captured: The value that cdkd captured at the path.
+        accepted: The acceptances for the path.
+        snapshot: The id of the stack's snapshot.
+    """
+
+    resource: _Digest = ""
+    declared: _Digest = ""
+    attachments: _Digest = ""
+    captured: _Digest = ""
+    accepted: _Digest = ""
+    snapshot: _Digest = ""
+
+
+class AlertedStatus(LenientModel):
+    """What the last alert said about an open finding. `flapping` means that it announced suppression."""
+
+    level: SeverityLevel
+    digest: _Digest
+    flapping: bool = False
 
 
 class TrackedFinding(LenientModel):
@@ -48,6 +88,10 @@ class TrackedFinding(LenientModel):
         last_alerted: Time of the last alert, or None if there was none.
         transitions: Times of its state transitions in the last day.
         from_snapshot: True if it was detected by comparing with a snapshot.
+        is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
+        accepted_by: The principal whose acceptance closed it.
+        alerted: What subscribers were last told; None if they know of no open finding.
+        unconfirmed_by: Id of a scan or revert that may have told subscribers something other than `alerted`.
         delivered: Fingerprint of the last delivered update, by sink name.
     """
 
@@ -57,16 +101,21 @@ class TrackedFinding(LenientModel):
     path: str = ""
     level: SeverityLevel
     rule: str = ""
-    digest: str
+    digest: _Digest
     state: FindingState
-    first_seen: str
-    last_seen: str
-    since: str
-    count: int = 1
-    last_alerted: str | None = None
-    transitions: list[str] = Field(default=[])
+    first_seen: Timestamp
+    last_seen: Timestamp
+    since: Timestamp
+    count: int = Field(default=1, ge=0, lt=2**53)
+    last_alerted: Timestamp | None = None
+    transitions: list[Timestamp] = Field(default=[])
     who: ChangeActor | None = None
     from_snapshot: bool = False
+    is_drift: bool = True
+    expectation: Expectation | None = None
+    accepted_by: str = ""
+    alerted: AlertedStatus | None = None
+    unconfirmed_by: str = ""
     delivered: dict[str, str] = Field(default={})
 
     @property
@@ -75,7 +124,17 @@ class TrackedFinding(LenientModel):
 
     @property
     def is_flapping(self) -> bool:
-        return len(self.transitions) >= FLAPPING_THRESHOLD
+        """Whether it changes often enough for suppression, which never applies to critical findings."""
+        return len(self.transitions) >= FLAPPING_THRESHOLD and self.level is not SeverityLevel.CRITICAL
+
+    @property
+    def end_reason(self) -> str:
+        """Why the finding closed, in words; empty if it is open or ignored."""
+        if self.state is FindingState.RESOLVED and not self.type:
+            return "the scan works again" if self.logical_id == SCAN_FAILURE_ID else "everything was compared"
+        if self.state is FindingState.ACCEPTED and self.accepted_by:
+            return f"{self.accepted_by} accepted the live value"
+        return END_REASONS.get(self.state, "")
 
     @property
     def report_entry(self) -> HistoryEntry:
@@ -100,6 +159,9 @@ class FindingHistory(LenientModel):
         updated_at: End of the last scan, full or partial.
         scanned_at: End of the last full scan.
         deferred_since: When alerts were first deferred for the running deployment.
+        rules: Descriptions of the ignore file's rules for this stack, by digest; None until first read.
+        pending_notices: Notices that have not been alerted yet.
+        active_notices: Notices that the last scan reported. They are not alerted again while they last.
         days: Highest severity by `YYYY-MM-DD` date.
         failing_sinks: Time of the last delivery failure alert, by sink name.
     """
@@ -109,14 +171,16 @@ class FindingHistory(LenientModel):
     region: str
     account: str = ""
     owner: str = ""
-    updated_at: str = ""
+    updated_at: Timestamp | Literal[""] = ""
     scan_id: str = ""
-    scanned_at: str = ""
-    state_etag: str = ""
-    deferred_since: str | None = None
+    scanned_at: Timestamp | Literal[""] = ""
+    deferred_since: Timestamp | None = None
     findings: list[TrackedFinding] = Field(default=[])
-    days: dict[str, str] = Field(default={})
-    failing_sinks: dict[str, str] = Field(default={})
+    days: dict[Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d$")], str] = Field(default={})
+    rules: dict[str, str] | None = None
+    pending_notices: list[Notice] = Field(default=[])
+    active_notices: list[Notice] = Field(default=[])
+    failing_sinks: dict[str, Timestamp] = Field(default={})
 
     def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON."""

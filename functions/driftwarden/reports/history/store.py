@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Final
 
 from pydantic import ValidationError
 
+from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
+from driftwarden.reports.document import Notice
+from driftwarden.reports.formats.rows import compute_finding_key
 from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
-from driftwarden.reports.storage.keys import build_history_key
+from driftwarden.reports.storage.corrupt import preserve_corrupt
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket, ReportSource
+
+_MAX_ATTEMPTS: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +27,8 @@ class VersionedHistory:
 
     history: FindingHistory
     etag: str | None = None
+    corrupt_body: bytes | None = None
+    """The stored object if it is invalid. `history` is then empty."""
 
 
 def load_history(bucket: ReportSource, stack: StackId) -> VersionedHistory:
@@ -31,19 +41,53 @@ def load_history(bucket: ReportSource, stack: StackId) -> VersionedHistory:
     stored = get_versioned(bucket, build_history_key(stack))
     if stored.body is None:
         return VersionedHistory(empty)
-    try:
-        return VersionedHistory(FindingHistory.model_validate_json(stored.body), stored.etag)
-    except ValidationError:
-        return VersionedHistory(empty, stored.etag)
+    history = _parse_history(stored.body, stack)
+    return VersionedHistory(history or empty, stored.etag, None if history else stored.body)
 
 
-def save_history(bucket: ReportBucket, stack: StackId, history: FindingHistory, etag: str | None) -> bool:
-    """Save a history if the object still has the given ETag (or does not exist, for None).
+def update_history(
+    bucket: ReportBucket,
+    stack: StackId,
+    stored: VersionedHistory,
+    update: Callable[[FindingHistory], FindingHistory],
+) -> VersionedHistory:
+    """Save `update(stored.history)`. After a write conflict, reload the history and apply `update` again.
+
+    A corrupt object is copied first, and the new history gets a notice about it.
 
     Returns:
-        False if another writer changed the object first.
+        The saved history and its ETag.
 
     Raises:
-        PublishError: s3:PutObject failed for another reason.
+        PublishError: An S3 request failed, or every attempt conflicted.
     """
-    return put_if_unchanged(bucket, build_history_key(stack), history.to_json_bytes(), etag)
+    key = build_history_key(stack)
+    for _ in range(_MAX_ATTEMPTS):
+        history = stored.history
+        if stored.corrupt_body is not None:
+            message = preserve_corrupt(bucket, key, stored.corrupt_body, build_corrupt_prefix(stack))
+            notice = Notice(
+                kind="corruptObject", message=f"{message} Open findings are alerted again as new."
+            )
+            history = history.model_copy(update={"pending_notices": [notice]})
+        history = update(history)
+        if etag := put_if_unchanged(bucket, key, history.to_json_bytes(), stored.etag):
+            return VersionedHistory(history, etag)
+        stored = load_history(bucket, stack)
+    raise PublishError(
+        f"s3://{bucket.name}/{key} was not saved because every write conflicted. "
+        "Check that the role has s3:GetObject on it."
+    )
+
+
+def _parse_history(body: bytes, stack: StackId) -> FindingHistory | None:
+    try:
+        history = FindingHistory.model_validate_json(body)
+    except ValidationError:
+        return None
+    # A finding with a damaged id would never be reported again, and would look resolved.
+    is_valid = (history.stack, history.region) == (stack.name, stack.region) and all(
+        finding.key == compute_finding_key(stack, finding.logical_id, finding.path)
+        for finding in history.findings
+    )
+    return history if is_valid and "findings" in history.model_fields_set else None

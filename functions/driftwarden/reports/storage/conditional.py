@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket, ReportSource
+
+_CONCURRENT_WRITE_CODES: Final = frozenset({"ConditionalRequestConflict", "409"})
+"""Another write to the key is in progress. Only a retry shows which writer won."""
+_PRECONDITION_CODES: Final = (WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES) - _CONCURRENT_WRITE_CODES
+_MAX_RETRIES: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,23 +33,27 @@ def get_versioned(reports: ReportSource, key: str) -> VersionedObject:
     return VersionedObject(*stored) if stored else VersionedObject()
 
 
-def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> bool:
+def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> str | None:
     """Write a JSON object if it still has the given ETag (or does not exist, for None).
 
     Returns:
-        False if the precondition failed.
+        The new ETag, or None if another writer created, changed or deleted the object first.
 
     Raises:
         PublishError: s3:PutObject failed for another reason.
     """
     condition = {"IfMatch": etag} if etag else {"IfNoneMatch": "*"}
-    try:
-        bucket.put(key, body, **condition)
-    except PublishError as error:
-        if get_error_code(error.__cause__) in WRITE_CONFLICT_CODES:
-            return False
-        raise
-    return True
+    retries = _MAX_RETRIES
+    while True:
+        try:
+            return bucket.put(key, body, **condition)
+        except PublishError as error:
+            code = get_error_code(error.__cause__)
+            if code in _PRECONDITION_CODES:
+                return None
+            if code not in _CONCURRENT_WRITE_CODES or not retries:
+                raise
+        retries -= 1
 
 
 def delete_if_unchanged(bucket: ReportBucket, key: str, etag: str | None) -> bool:

@@ -28,6 +28,11 @@ def build_report_key(stack: StackId, finished_at: str, scan_id: str) -> str:
     return f"{REPORTS}{build_stack_path(stack)}/{day}/{timestamp}-{encode_segment(scan_id)}.json"
 
 
+def build_corrupt_prefix(stack: StackId) -> str:
+    """Return the prefix for copies of a stack's corrupt objects. They expire with its reports."""
+    return f"{REPORTS}{build_stack_path(stack)}/corrupt/"
+
+
 def build_html_key(report_key: str) -> str:
     """Return the key of the HTML version of a JSON report."""
     return f"{PAGES}{report_key.removeprefix(REPORTS).removesuffix('.json')}.html"

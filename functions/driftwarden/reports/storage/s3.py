@@ -100,14 +100,15 @@ class ReportBucket:
                 return None
             raise self.build_error("GetObject", key, error) from error
 
-    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> None:
-        """Call s3:PutObject, with `IfMatch` or `IfNoneMatch` as an optional `condition`."""
+    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> str:
+        """Call s3:PutObject and return the ETag. Use `put_if_unchanged` for conditional writes."""
         try:
-            self.client.put_object(
+            response = self.client.put_object(
                 **self.bucket_params, Key=key, Body=body, ContentType=content_type, **condition
             )
         except AWS_ERRORS as error:
             raise self.build_error("PutObject", key, error) from error
+        return response["ETag"]
 
     def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
         """Wrap an S3 error in a `PublishError` that names the object and what to check."""

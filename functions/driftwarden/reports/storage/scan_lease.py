@@ -1,35 +1,45 @@
 """A lease that prevents concurrent scans of a stack, based on S3 conditional writes."""
 
-from __future__ import annotations
-
-import json
+from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
-from typing import Any, Final
+from datetime import datetime, timedelta
+from typing import Final
 
-from botocore.exceptions import ClientError
+from pydantic import ValidationError
 
-from driftwarden.aws.error_codes import (
-    NO_SUCH_KEY_CODES,
-    WRITE_CONFLICT_CODES,
-    format_aws_error,
-    get_error_code,
-)
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
-from driftwarden.reports.storage.keys import build_lease_key
-from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
+from driftwarden.reports.storage.corrupt import preserve_corrupt
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
+from driftwarden.reports.storage.s3 import ReportBucket
 
-_CONFLICT_CODES: Final = WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES
 _MAX_ATTEMPTS: Final = 3
+_MAX_DURATION: Final = timedelta(hours=1)
+"""A Lambda function runs for at most 15 minutes, so a longer lease was not written by a scan."""
+_EXPIRED: Final = "1970-01-01T00:00:00Z"
+
+
+class _StoredLease(LenientModel):
+    scan_id: str
+    started_at: str = ""
+    expires_at: Timestamp
+    partial: bool = False
+    notices: tuple[Notice, ...] = ()
+
+    def to_json_bytes(self) -> bytes:
+        return self.model_dump_json(by_alias=True, exclude_defaults=True).encode()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LeaseAcquired:
-    """A lease held by this scan. `etag` is needed to release it."""
+    """A lease held by this scan. `etag` is needed to release it; `notices` have not been alerted yet."""
 
     etag: str
+    notices: tuple[Notice, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,91 +79,64 @@ def acquire_lease(
     Raises:
         PublishError: An S3 request failed.
     """
-    lease: dict[str, Any] = {
-        "scanId": scan_id,
-        "startedAt": format_timestamp(now),
-        "expiresAt": format_timestamp(expires),
-        **({"partial": True} if is_partial else {}),
-    }
-    body = json.dumps(lease).encode()
-    holder = LeaseHeld(scan_id="unknown", expires="unknown")
-    try:
-        for _ in range(_MAX_ATTEMPTS):
-            if etag := _put(bucket, stack, body, IfNoneMatch="*"):
-                return LeaseAcquired(etag=etag)
-            if (stored := _read_lease(bucket, stack)) is None:
-                continue
-            holder, holder_etag = stored
-            can_take_over = holder.scan_id == scan_id or (holder.is_partial and not is_partial)
-            if holder.expires > format_timestamp(now) and not can_take_over:
-                return holder
-            if etag := _put(bucket, stack, body, IfMatch=holder_etag):
-                return LeaseAcquired(etag=etag)
-    except AWS_ERRORS as error:
-        raise PublishError(
-            f"Could not acquire the scan lease s3://{bucket.name}/{build_lease_key(stack)} "
-            f"({format_aws_error(error)}). Allow s3:GetObject, s3:PutObject, s3:DeleteObject on it."
-        ) from error
-    return holder
+    key = build_lease_key(stack)
+    lease = _StoredLease(
+        scan_id=scan_id,
+        started_at=format_timestamp(now),
+        expires_at=format_timestamp(expires),
+        partial=is_partial,
+    )
+    for _ in range(_MAX_ATTEMPTS):
+        if etag := put_if_unchanged(bucket, key, lease.to_json_bytes(), None):
+            return LeaseAcquired(etag=etag)
+        stored = get_versioned(bucket, key)
+        if stored.body is None:
+            continue
+        holder = _parse_lease(stored.body, now)
+        if holder is None:
+            message = preserve_corrupt(bucket, key, stored.body, build_corrupt_prefix(stack))
+            holder = _build_expired_lease([Notice(kind="corruptObject", message=message)])
+        can_take_over = holder.scan_id == scan_id or (holder.partial and not is_partial)
+        if holder.expires_at > lease.started_at and not can_take_over:
+            return LeaseHeld(scan_id=holder.scan_id, expires=holder.expires_at, is_partial=holder.partial)
+        body = lease.model_copy(update={"notices": holder.notices}).to_json_bytes()
+        if etag := put_if_unchanged(bucket, key, body, stored.etag):
+            return LeaseAcquired(etag=etag, notices=holder.notices)
+    raise PublishError(
+        f"Could not acquire the scan lease s3://{bucket.name}/{key}. "
+        "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
+    )
 
 
-def release_lease(bucket: ReportBucket, stack: StackId, lease: LeaseAcquired) -> None:
-    """Delete the lease unless another scan has taken it over.
+def release_lease(
+    bucket: ReportBucket, stack: StackId, lease: LeaseAcquired, notices: Sequence[Notice] = ()
+) -> None:
+    """Release the lease unless another scan has taken it over.
+
+    `notices` that could not be saved in the history are left in an expired lease for the next scan.
 
     Raises:
-        PublishError: s3:DeleteObject failed.
+        PublishError: An S3 request failed.
     """
+    key = build_lease_key(stack)
     try:
-        bucket.client.delete_object(**bucket.bucket_params, Key=build_lease_key(stack), IfMatch=lease.etag)
-    except ClientError as error:
-        if get_error_code(error) not in _CONFLICT_CODES:
-            raise _build_release_error(bucket, stack, format_aws_error(error)) from error
-    except AWS_ERRORS as error:
-        raise _build_release_error(bucket, stack, format_aws_error(error)) from error
+        if notices:
+            put_if_unchanged(bucket, key, _build_expired_lease(notices).to_json_bytes(), lease.etag)
+        else:
+            delete_if_unchanged(bucket, key, lease.etag)
+    except PublishError as error:
+        raise PublishError(
+            f"Could not release the scan lease. Scans of this stack are skipped until it expires. {error}"
+        ) from error
 
 
-def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: Any) -> str | None:
-    """Write the lease and return its ETag, or None if the precondition failed."""
+def _build_expired_lease(notices: Sequence[Notice]) -> _StoredLease:
+    return _StoredLease(scan_id="", expires_at=_EXPIRED, notices=tuple(dict.fromkeys(notices)))
+
+
+def _parse_lease(body: bytes, now: datetime) -> _StoredLease | None:
     try:
-        response = bucket.client.put_object(
-            **bucket.bucket_params,
-            Key=build_lease_key(stack),
-            Body=body,
-            ContentType="application/json",
-            **condition,
-        )
-    except ClientError as error:
-        if get_error_code(error) in _CONFLICT_CODES:
-            return None
-        raise
-    return str(response["ETag"])
-
-
-def _read_lease(bucket: ReportBucket, stack: StackId) -> tuple[LeaseHeld, str] | None:
-    """Return the holder and the ETag, or None if the lease has been released."""
-    try:
-        response = bucket.client.get_object(**bucket.bucket_params, Key=build_lease_key(stack))
-    except ClientError as error:
-        if get_error_code(error) in _CONFLICT_CODES:
-            return None
-        raise
-    return _parse_lease(response["Body"].read()), str(response["ETag"])
-
-
-def _parse_lease(body: bytes) -> LeaseHeld:
-    try:
-        lease: Any = json.loads(body)
-        return LeaseHeld(
-            scan_id=str(lease["scanId"]),
-            expires=str(lease["expiresAt"]),
-            is_partial=lease.get("partial") is True,
-        )
-    except (ValueError, KeyError, TypeError, AttributeError):
-        return LeaseHeld(scan_id="", expires="")
-
-
-def _build_release_error(bucket: ReportBucket, stack: StackId, detail: str) -> PublishError:
-    return PublishError(
-        f"Could not release the scan lease s3://{bucket.name}/{build_lease_key(stack)} ({detail}). Scans of "
-        "this stack are skipped until it expires; allow the role s3:DeleteObject and s3:GetObject on it."
-    )
+        lease = _StoredLease.model_validate_json(body)
+    except ValidationError:
+        return None
+    return lease if lease.expires_at <= format_timestamp(now + _MAX_DURATION) else None

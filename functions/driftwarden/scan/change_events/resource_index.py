@@ -10,11 +10,16 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, Literal
 
-from pydantic import Field
+from pydantic import Field, ValidationError
 
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import ResourceState, StackId, StackState
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.conditional import get_versioned
+from driftwarden.reports.storage.corrupt import preserve_corrupt
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_resource_index_key
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.attribution.events import (
     get_event_region,
@@ -61,6 +66,33 @@ class ResourceIndex(LenientModel):
     def to_json_bytes(self) -> bytes:
         """Serialize to compact UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"))
+
+
+def parse_resource_index(body: bytes, stack: StackId) -> ResourceIndex | None:
+    """Parse a stored index, or return None if it is invalid or belongs to another stack."""
+    try:
+        index = ResourceIndex.model_validate_json(body)
+    except ValidationError:
+        return None
+    return index if index.stack_id == stack and index.scanner.startswith("arn:") else None
+
+
+def save_resource_index(bucket: ReportBucket, index: ResourceIndex) -> list[Notice]:
+    """Store the index if it changed, and return a notice if it replaces a corrupt one.
+
+    Raises:
+        PublishError: An S3 request failed.
+    """
+    key, body = build_resource_index_key(index.stack_id), index.to_json_bytes()
+    stored = get_versioned(bucket, key).body
+    if stored == body:
+        return []
+    notices = []
+    if stored is not None and parse_resource_index(stored, index.stack_id) is None:
+        message = preserve_corrupt(bucket, key, stored, build_corrupt_prefix(index.stack_id))
+        notices.append(Notice(kind="corruptObject", message=f"{message} Change events may have been missed."))
+    bucket.put(key, body)
+    return notices
 
 
 def build_resource_index(state: StackState, *, account: str, scanner: str) -> ResourceIndex:

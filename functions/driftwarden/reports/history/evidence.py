@@ -1,0 +1,199 @@
+"""Decides why a finding is missing from a scan. Without evidence that it ended, it stays open."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Final
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.ignore_rules import FileRule
+from driftwarden.core.model import ABSENT, Acceptance, NotComparedCause, ResourceState
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.model import (
+    COVERAGE_GAP_ID,
+    SCAN_FAILURE_ID,
+    Expectation,
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.secrets.redact import Redactor
+
+_DIGEST_LENGTH: Final = 6
+"""Long enough to detect a change. Secrets are redacted before hashing."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanInputs:
+    """What a scan compared against. It is not redacted, so it must not be stored.
+
+    Attributes:
+        records: The stack's resources by logical id.
+        rules: The rules of the ignore file; None if the scan failed before reading it.
+        ignores_undeclared: Whether the `undeclared` setting is `ignore`.
+    """
+
+    records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
+    rules: tuple[FileRule, ...] | None = None
+    ignores_undeclared: bool = False
+    redactor: Redactor = field(default_factory=Redactor)
+
+
+class ScanEvidence:
+    """What one scan proves about tracked findings."""
+
+    def __init__(self, document: ScanReport, inputs: ScanInputs | None = None) -> None:
+        self.document = document
+        self.inputs = inputs or ScanInputs()
+        self._listed: set[str] = set()
+        self._causes: dict[str, NotComparedCause] = {}
+        self._ignored: dict[str, list[str]] = defaultdict(list)
+        self._unproven: dict[str, list[str]] = defaultdict(list)
+        if (report := document.report) is None:
+            return
+        self._causes = {entry.logical_id: entry.cause for entry in report.not_compared}
+        self._listed = {entry.logical_id for entry in (*report.clean, *report.drifted, *report.not_compared)}
+        for entry in (*report.not_supported, *report.skipped, *report.deleted):
+            self._unproven[entry.logical_id].append("")
+        for changed in (*report.drifted, *report.appeared):
+            self._unproven[changed.logical_id] += [change.path for change in changed.changes]
+        for masked in report.masked:
+            self._unproven[masked.logical_id] += masked.paths
+        for partly in report.partly_compared:
+            self._unproven[partly.logical_id] += [item.path for item in partly.paths]
+        for ignored in report.ignored:
+            self._ignored[ignored.logical_id] += [change.path for change in ignored.changes]
+
+    def was_compared(self, logical_id: str, path: str = "") -> bool:
+        """Return whether the scan could have seen a difference at a dotted path of a resource."""
+        document = self.document
+        if document.report is None or not document.covers(logical_id):
+            return False
+        if logical_id not in self._listed:
+            is_scan_health = logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+            return is_scan_health or NotComparedCause.UNREADABLE_MAP not in self._causes.values()
+        cause, record = self._causes.get(logical_id), self.inputs.records.get(logical_id)
+        if cause in (None, NotComparedCause.READ_FAILED) and logical_id in document.uncompared_paths:
+            return not any(_overlaps(path, other) for other in document.uncompared_paths[logical_id])
+        if cause is NotComparedCause.UNRESOLVED_TOKEN and record:
+            return "{{resolve:" not in repr(_get_value(record.properties, path))
+        return cause is None
+
+    def is_in_scope(self, finding: TrackedFinding) -> bool:
+        """Return whether this scan's alert may speak for a finding."""
+        if not finding.is_open:
+            needs_snapshot = finding.from_snapshot and self.document.snapshot_reset
+            return self.was_compared(finding.logical_id, finding.path) and not needs_snapshot
+        return (
+            self.document.covers(finding.logical_id)
+            or (finding.logical_id == SCAN_FAILURE_ID and self.document.error is not None)
+            or (finding.logical_id == COVERAGE_GAP_ID and bool(self._causes))
+        )
+
+    def get_expectation(self, logical_id: str, path: str) -> Expectation | None:
+        """Return digests of what defines the expected value at a path, or None without a state record."""
+        if (record := self.inputs.records.get(logical_id)) is None:
+            return None
+        declared = _get_value(record.properties, path)
+        can_be_attached = bool(path) and (declared is ABSENT or isinstance(declared, list))
+        return Expectation(
+            resource=self._digest(record.physical_id),
+            declared=self._digest(declared),
+            attachments=self._digest(self._find_attachments(record) if can_be_attached else ABSENT),
+            captured=self._digest(_get_value(record.observed, path)),
+            accepted=self._digest(repr(found) if (found := _find_acceptances(record, path)) else ABSENT),
+            snapshot=self.document.snapshot_id,
+        )
+
+    def get_accepting_principal(self, finding: TrackedFinding) -> str:
+        """Return who last accepted a value at the path of an accepted finding, redacted."""
+        acceptances = _find_acceptances(self.inputs.records[finding.logical_id], finding.path)
+        return self.inputs.redactor.sanitize_text(max(acceptances, key=lambda a: a.accepted_at).accepted_by)
+
+    def explain_absence(self, finding: TrackedFinding) -> FindingState:
+        """Return the new state of an open or ignored finding that the scan did not report."""
+        name, path = finding.logical_id, finding.path
+        if any(_overlaps(path, other) for other in self._ignored[name]):
+            return FindingState.IGNORED
+        if not self.was_compared(name, path) or any(_overlaps(path, other) for other in self._unproven[name]):
+            return FindingState.UNKNOWN
+        if not finding.type:
+            return FindingState.RESOLVED
+        if name not in self._listed:
+            return FindingState.REMOVED
+        now = self.get_expectation(name, path) or Expectation()
+        return self._compare_expectations(finding, finding.expectation or now, now)
+
+    def _compare_expectations(
+        self, finding: TrackedFinding, before: Expectation, now: Expectation
+    ) -> FindingState:
+        if now.resource != before.resource:
+            return FindingState.REPLACED
+        if now.accepted and now.accepted != before.accepted:
+            return FindingState.ACCEPTED
+        if self.inputs.ignores_undeclared and finding.path and not (now.declared or now.captured):
+            return FindingState.IGNORED
+        # Once cdkd has captured an undeclared edit, only the snapshot knows the earlier value.
+        needs_snapshot = finding.from_snapshot or (now.captured != before.captured and not now.declared)
+        has_snapshot = not self.document.snapshot_reset and now.snapshot == before.snapshot
+        if needs_snapshot and not has_snapshot and now.declared == before.declared:
+            return FindingState.UNKNOWN
+        is_declared = now.declared != before.declared or now.attachments not in ("", before.attachments)
+        return FindingState.DECLARED if is_declared else FindingState.RESOLVED
+
+    def _find_attachments(self, record: ResourceState) -> Any:
+        """Return the properties of the resources of the same service that name `record`, or ABSENT."""
+        service = record.resource_type.rpartition("::")[0] + "::"
+        return {
+            other.logical_id: other.properties
+            for identifier in (record.physical_id, str(record.attributes.get("Arn")))
+            for other in self._referrers.get(identifier, ())
+            if other is not record and other.resource_type.startswith(service)
+        } or ABSENT
+
+    @cached_property
+    def _referrers(self) -> Mapping[str, list[ResourceState]]:
+        referrers = defaultdict(list)
+        for record in self.inputs.records.values():
+            for text in _iter_top_level_strings(record):
+                referrers[text].append(record)
+        return referrers
+
+    def _digest(self, value: Any) -> str:
+        if value is ABSENT:
+            return ""
+        text = json.dumps(self.inputs.redactor.redact(value), sort_keys=True, default=repr)
+        return hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_LENGTH]
+
+
+def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:
+    for value in record.properties.values():
+        yield from (item for item in (value if isinstance(value, list) else [value]) if isinstance(item, str))
+
+
+def _find_acceptances(record: ResourceState, path: str) -> list[Acceptance]:
+    return [item for item in record.acceptances if _overlaps(path, format_path(item.path))]
+
+
+def _overlaps(path: str, other: str) -> bool:
+    """Return whether `other` contains `path` or is inside it. An empty `other` is the whole resource."""
+    return not other or (bool(path) and (_contains(path, other) or _contains(other, path)))
+
+
+def _contains(parent: str, path: str) -> bool:
+    return path == parent or path.startswith((f"{parent}.", f"{parent}["))
+
+
+def _get_value(value: Any, path: str) -> Any:
+    """Return the value at a dotted path, or the list or text that the path leads into, or ABSENT."""
+    if not isinstance(value, Mapping):
+        return ABSENT if value is None else value
+    # Keys can contain dots, so the path cannot be split.
+    key = max((key for key in value if _contains(key, path)), key=len, default=None)
+    if key is None:
+        return ABSENT
+    return value[key] if key == path else _get_value(value[key], path[len(key) + 1 :])
