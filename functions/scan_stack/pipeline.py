@@ -65,7 +65,7 @@ def run_scan(
     selector = select_resources(event, state)
     if isinstance(selector, SkippedScan):
         return selector
-    rules, rule_problems = loading_rules.result()
+    rules, rule_problem = loading_rules.result()
     settings = ScanSettings(undeclared=event.undeclared, ignore=rules, only=selector)
     clients = create_resource_clients(event, state.records.values(), state_clients)
     if needs_sharding(event, state):
@@ -87,14 +87,15 @@ def run_scan(
         report = replace(report, during_deployment=store.describe_active_lock(event.ref))
     if skipped := postpone_if_deploying(event, report.during_deployment):
         return skipped
-    report = replace(report, corrupt_objects=(*report.corrupt_objects, *rule_problems))
+    problems = (*report.corrupt_objects, rule_problem, state.acceptances_error)
+    report = replace(report, corrupt_objects=tuple(filter(None, problems)))
     attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
     return CompletedScan(report, attributor, rules)
 
 
-def _load_rules(store: StateStore) -> tuple[tuple[FileRule, ...], tuple[str, ...]]:
-    """Return the ignore file's rules and problems. An invalid file must not stop every stack's scans."""
+def _load_rules(store: StateStore) -> tuple[tuple[FileRule, ...], str]:
+    """Return the ignore file's rules and any error. An invalid file must not stop every stack's scans."""
     try:
-        return store.load_ignore_rules(), ()
+        return store.load_ignore_rules(), ""
     except ConfigurationError as error:
-        return (), (f"The ignore file is invalid, so no rule applies until it is fixed: {error}",)
+        return (), f"The ignore file is invalid, so no rule applies until it is fixed: {error}"

@@ -203,10 +203,14 @@ class ScanRunner:
         return document
 
     def _set_inputs(self, event: ScanEvent, rules: tuple[FileRule, ...]) -> None:
-        records = self._attributor.state.records if self._attributor else {}
-        self._inputs = ScanInputs(
-            records=records, rules=rules, ignores_undeclared=event.undeclared == "ignore", redactor=redactor
-        )
+        if self._attributor:
+            self._inputs = ScanInputs(
+                records=self._attributor.state.records,
+                rules=rules,
+                ignores_undeclared=event.undeclared == "ignore",
+                lacks_acceptances=bool(self._attributor.state.acceptances_error),
+                redactor=redactor,
+            )
 
     def _set_owner(self, event: ScanEvent, state: StackState) -> None:
         tagged = get_owner_from_tag(state, event.owner_tag) if event.owner_tag else ""
@@ -280,7 +284,7 @@ class ScanRunner:
 
         index = build_resource_index(
             self._attributor.state, account=self._scan.account, scanner=self._invocation.function
-        )
+        ).model_copy(update={"nested": [ref.name for ref in self.nested]})
         try:
             return save_resource_index(self._bucket, index)
         except PublishError as error:

@@ -44,6 +44,7 @@ from infra.config.fields import (
     TypeName,
     WriteAction,
 )
+from infra.config.reminders import Reminders
 from infra.config.state_file import read_state_file
 from infra.config.validators import (
     SECONDS_PER_UNIT,
@@ -116,6 +117,8 @@ class DeploymentDefaults(_ConfigTable):
     """External id used to assume roles in other accounts."""
     permissions_boundary: PolicyArn | None = None
     """Managed policy used as the permissions boundary of every role in the deployment."""
+    reminders: Reminders = {}
+    """Time between reminders for `critical` (4h), `high` (24h), `medium` (7d), `low` (7d) or `all`."""
     approval_timeout: TimeSpan = "24h"
     """How long a requested revert waits for a decision."""
     four_eyes: bool = True

@@ -21,6 +21,7 @@ from driftwarden.reports.storage.keys import (
     build_latest_key,
     build_lease_key,
     build_resource_index_key,
+    build_snapshot_backup_key,
     build_snapshot_key,
 )
 from driftwarden.resources.registry import list_types
@@ -107,9 +108,12 @@ def build_output_statements(
         f"{outputs.reports}/{build_lease_key(stack)}",
     )
     names = [f"{outputs.reports}/{build_resource_index_key(stack)}"] if watched.watch_events else []
-    yield _allow("WriteReports", ["s3:PutObject"], [*get_report_arns(watched, outputs), latest, *names])
-    history_arns = [f"{outputs.reports}/{key(stack)}" for key in (build_history_key, build_snapshot_key)]
-    yield _allow("Remember", ["s3:GetObject", "s3:PutObject"], history_arns)
+    yield _allow("WriteReports", ["s3:PutObject"], [*get_report_arns(watched, outputs), latest])
+    history_arns = [
+        f"{outputs.reports}/{key(stack)}"
+        for key in (build_history_key, build_snapshot_key, build_snapshot_backup_key)
+    ]
+    yield _allow("Remember", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
     yield _allow_snapshot_key(watched, outputs)
     yield _allow("MarkRunning", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
     if watched.role_arn:

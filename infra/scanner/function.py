@@ -17,6 +17,7 @@ from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.reminders import build_reminder_environment
 from infra.iam.nag import (
     XRAY_JUSTIFICATION,
     suppress_all_resources,
@@ -136,6 +137,7 @@ class ScannerFunction(Construct):
             | attribution
             | changes
             | self._build_sink_environment(shared)
+            | build_reminder_environment(shared.defaults.reminders)
             | build_owner_topic_environment(shared.defaults)
             | {
                 "REPORTS_BUCKET": shared.reports.bucket_name,

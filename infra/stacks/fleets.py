@@ -17,6 +17,7 @@ from driftwarden.reports.storage.keys import FLEETS, RUNS
 from infra.config.cron import compute_max_interval
 from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet
+from infra.config.reminders import build_reminder_environment
 from infra.iam.fleet_reader import create_read_policies, grant_account_read, grant_security_hub_import
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use, create_service_principal
@@ -144,6 +145,7 @@ class FleetInfrastructure(Construct):
                 "ALERTS_TOPIC_ARN": self._shared.alerts.topic_arn,
                 "OWN_READER_ARN": self._reader.role_arn,
                 "MEMORY_KEY": self._shared.key.key_arn,
+                **build_reminder_environment(self._shared.defaults.reminders),
                 **build_owner_topic_environment(self._shared.defaults),
                 # Per-stack metrics would dominate the cost.
                 "METRICS": "none",

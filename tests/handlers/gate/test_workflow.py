@@ -18,7 +18,8 @@ from driftwarden.core.errors import (
     PlanMismatch,
     UsageError,
 )
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.reports.formats.rows import compute_finding_key
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 from tests.support.step_functions import RUN
 
@@ -279,7 +280,7 @@ def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
     paths = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
     findings = [
         TrackedFinding(
-            key=f"{name}/{path}",
+            key=compute_finding_key(StackId("123456789012", "us-east-1", "Shop"), name, path),
             logical_id=name,
             type="AWS::SQS::Queue",
             path=path,

@@ -12,8 +12,9 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState, SeverityLevel, StackId
-from driftwarden.reports.history import store as life_store
+from driftwarden.reports.formats.rows import compute_finding_key
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.events import Attribution, WriteEvent
 from driftwarden.scan.attribution.lookup import LookupResult
@@ -56,16 +57,20 @@ def build_tracked_finding(
 
 def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
     day = datetime.now(UTC).date().isoformat()
+    stack_id = StackId("123456789012", "us-east-1", stack)
     history = FindingHistory(
         stack=stack,
         region="us-east-1",
         account="123456789012",
         updated_at="2026-03-03T08:00:00Z",
-        findings=[*findings],
+        findings=[
+            f.model_copy(update={"key": compute_finding_key(stack_id, f.logical_id, f.path)})
+            for f in findings
+        ],
         days={day: "critical"},
     )
     bucket = ReportBucket(Clients(), "reports")
-    assert life_store.save_history(bucket, StackId("123456789012", "us-east-1", stack), history, None)
+    bucket.put(build_history_key(stack_id), history.to_json_bytes())
 
 
 @pytest.fixture(autouse=True)

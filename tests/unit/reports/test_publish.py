@@ -79,8 +79,11 @@ def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, docume
     bucket = ReportBucket(world.clients, "reports", owner="123456789012")
     bucket.client.meta.events.register("provide-client-params.s3.*", note)
     bucket.store(document())
-    history_store.save_history(
-        bucket, document().stack_id, history_store.load_history(bucket, document().stack_id).history, None
+    history_store.update_history(
+        bucket,
+        document().stack_id,
+        history_store.load_history(bucket, document().stack_id),
+        lambda history: history,
     )
     for scan_id in ("one", "two"):
         claimed = acquire_lease(

@@ -131,14 +131,19 @@ def test_lease_released_during_read_is_acquired(
     _assert_acquired(_acquire(world, "two"))
 
 
-def test_repeated_conflict_counts_as_held(world: SimpleNamespace, fail_operation: Callable[..., Any]) -> None:
+def test_repeated_conflict_is_an_error_not_a_held_lease(
+    world: SimpleNamespace, fail_operation: Callable[..., Any]
+) -> None:
     fail_operation(world.bucket.client, "put_object", "ConditionalRequestConflict", status=409)
-    assert isinstance(_acquire(world, "one"), LeaseHeld)
+    with pytest.raises(PublishError, match="ConditionalRequestConflict"):
+        _acquire(world, "one")
 
 
-def test_access_denied_names_permissions(world: SimpleNamespace, fail_operation: Callable[..., Any]) -> None:
+def test_access_denied_names_operation_and_key(
+    world: SimpleNamespace, fail_operation: Callable[..., Any]
+) -> None:
     fail_operation(world.bucket.client, "put_object", "AccessDenied")
-    with pytest.raises(PublishError, match="s3:GetObject, s3:PutObject, s3:DeleteObject"):
+    with pytest.raises(PublishError, match="PutObject on s3://reports/running/"):
         _acquire(world, "one")
 
 

@@ -47,6 +47,7 @@ def _override_finding(
             severity = replace(
                 original,
                 level=rule.level,
+                built_in_level=original.level,
                 reason=f"{original.reason}; {rule.level.value} because: {rule.reason}",
             )
         return severity

@@ -150,7 +150,8 @@ def _format_tracked(content: dict[str, Any]) -> Iterator[str]:
         for entry in content[name]:
             label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
             path = f" {entry['path']}" if entry["path"] else ""
-            yield f"  {label}{path}: {entry.get('reason', entry['severity'])}, first seen {entry['firstSeen']}"
+            detail = entry.get("reason", entry["severity"])
+            yield f"  {label}{path}: {detail}, first seen {entry['firstSeen']}"
         yield from _format_remainder(content, name)
 
 

@@ -21,6 +21,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
+from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.redact import Redactor
 
 _DIGEST_LENGTH: Final = 6
@@ -35,11 +36,13 @@ class ScanInputs:
         records: The stack's resources by logical id.
         rules: The rules of the ignore file; None if the scan failed before reading it.
         ignores_undeclared: Whether the `undeclared` setting is `ignore`.
+        lacks_acceptances: Whether the accepted values could not be loaded.
     """
 
     records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
     rules: tuple[FileRule, ...] | None = None
     ignores_undeclared: bool = False
+    lacks_acceptances: bool = False
     redactor: Redactor = field(default_factory=Redactor)
 
 
@@ -86,8 +89,9 @@ class ScanEvidence:
     def is_in_scope(self, finding: TrackedFinding) -> bool:
         """Return whether this scan's alert may speak for a finding."""
         if not finding.is_open:
-            needs_snapshot = finding.from_snapshot and self.document.snapshot_reset
-            return self.was_compared(finding.logical_id, finding.path) and not needs_snapshot
+            # An end that was not alerted at once must still hold.
+            lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
+            return self._is_absent(finding) and not lacks_snapshot and not self._is_ignored(finding)
         return (
             self.document.covers(finding.logical_id)
             or (finding.logical_id == SCAN_FAILURE_ID and self.document.error is not None)
@@ -98,7 +102,7 @@ class ScanEvidence:
         """Return digests of what defines the expected value at a path, or None without a state record."""
         if (record := self.inputs.records.get(logical_id)) is None:
             return None
-        declared = _get_value(record.properties, path)
+        declared = _get_declared(record, path)
         can_be_attached = bool(path) and (declared is ABSENT or isinstance(declared, list))
         return Expectation(
             resource=self._digest(record.physical_id),
@@ -107,6 +111,7 @@ class ScanEvidence:
             captured=self._digest(_get_value(record.observed, path)),
             accepted=self._digest(repr(found) if (found := _find_acceptances(record, path)) else ABSENT),
             snapshot=self.document.snapshot_id,
+            ignores_undeclared=self.inputs.ignores_undeclared,
         )
 
     def get_accepting_principal(self, finding: TrackedFinding) -> str:
@@ -117,9 +122,9 @@ class ScanEvidence:
     def explain_absence(self, finding: TrackedFinding) -> FindingState:
         """Return the new state of an open or ignored finding that the scan did not report."""
         name, path = finding.logical_id, finding.path
-        if any(_overlaps(path, other) for other in self._ignored[name]):
+        if self._is_ignored(finding):
             return FindingState.IGNORED
-        if not self.was_compared(name, path) or any(_overlaps(path, other) for other in self._unproven[name]):
+        if not self._is_absent(finding):
             return FindingState.UNKNOWN
         if not finding.type:
             return FindingState.RESOLVED
@@ -128,6 +133,18 @@ class ScanEvidence:
         now = self.get_expectation(name, path) or Expectation()
         return self._compare_expectations(finding, finding.expectation or now, now)
 
+    def _is_ignored(self, finding: TrackedFinding) -> bool:
+        return any(_overlaps(finding.path, other) for other in self._ignored[finding.logical_id])
+
+    def _is_absent(self, finding: TrackedFinding) -> bool:
+        """Return whether the path was compared, and nothing around or inside it differs or is masked."""
+        name, path = finding.logical_id, finding.path
+        if self.inputs.lacks_acceptances and finding.expectation and finding.expectation.accepted:
+            return False
+        return self.was_compared(name, path) and not any(
+            _overlaps(path, other) for other in self._unproven[name]
+        )
+
     def _compare_expectations(
         self, finding: TrackedFinding, before: Expectation, now: Expectation
     ) -> FindingState:
@@ -135,7 +152,11 @@ class ScanEvidence:
             return FindingState.REPLACED
         if now.accepted and now.accepted != before.accepted:
             return FindingState.ACCEPTED
-        if self.inputs.ignores_undeclared and finding.path and not (now.declared or now.captured):
+        if (
+            now.ignores_undeclared
+            and not before.ignores_undeclared
+            and (finding.from_snapshot or not now.declared)
+        ):
             return FindingState.IGNORED
         # Once cdkd has captured an undeclared edit, only the snapshot knows the earlier value.
         needs_snapshot = finding.from_snapshot or (now.captured != before.captured and not now.declared)
@@ -186,6 +207,19 @@ def _overlaps(path: str, other: str) -> bool:
 
 def _contains(parent: str, path: str) -> bool:
     return path == parent or path.startswith((f"{parent}.", f"{parent}["))
+
+
+def _get_declared(record: ResourceState, path: str) -> Any:
+    """Return the template's value at a path, or what it derives from, such as `Code` for `CodeSha256`."""
+    if (value := _get_value(record.properties, path)) is not ABSENT:
+        return value
+    spec = get_declaration(record.resource_type)
+    return {
+        source: record.properties[source]
+        for name, sources in (spec.derived_from.items() if spec else ())
+        for source in sources
+        if _contains(name, path) and source in record.properties
+    } or ABSENT
 
 
 def _get_value(value: Any, path: str) -> Any:

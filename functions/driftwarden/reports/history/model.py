@@ -68,6 +68,7 @@ class Expectation(LenientModel):
     captured: _Digest = ""
     accepted: _Digest = ""
     snapshot: _Digest = ""
+    ignores_undeclared: bool = False
 
 
 class AlertedStatus(LenientModel):

@@ -53,6 +53,11 @@ def build_snapshot_key(stack: StackId) -> str:
     return f"memory/{build_stack_path(stack)}.json"
 
 
+def build_snapshot_backup_key(stack: StackId) -> str:
+    """Return the key of the copy that replaces a lost or corrupt snapshot."""
+    return f"{build_snapshot_key(stack)}.backup"
+
+
 def build_resource_index_key(stack: StackId) -> str:
     """Return the key of the index that maps CloudTrail events to a stack's resources."""
     return f"{RESOURCE_INDEXES}{build_stack_path(stack)}.json"
