@@ -47,6 +47,18 @@ def _suspend_versioning(emulator: Emulator, bucket: str) -> None:
     )
 
 
+def _add_public_policy(emulator: Emulator, bucket: str) -> None:
+    statement = {
+        "Effect": "Allow",
+        "Principal": "*",
+        "Action": "s3:GetObject",
+        "Resource": f"arn:aws:s3:::{bucket}/*",
+    }
+    emulator.client("s3").put_bucket_policy(
+        Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    )
+
+
 def _enable_debug_logging(emulator: Emulator, function: str) -> None:
     client = emulator.client("lambda")
     variables = client.get_function_configuration(FunctionName=function)["Environment"]["Variables"]
@@ -73,6 +85,13 @@ EDITS: Final = (
         description="suspend the versioning of the invoices bucket",
         path="VersioningConfiguration.Status",
         apply=_suspend_versioning,
+    ),
+    Edit(
+        stack="Shop",
+        logical_id="Invoices",
+        description="attach a policy that lets anyone read the invoices bucket",
+        path="BucketPolicy",
+        apply=_add_public_policy,
     ),
     Edit(
         stack="Shop",

@@ -95,7 +95,7 @@ def _run_scenario(emulator: Emulator, world: SampleStacks, operators: GateDriver
         edit.apply(emulator, world.get_physical_id(edit.stack, edit.logical_id))
     run = operators.open("Shop")
     _set_log_level(emulator, "trace")
-    operators.decide(run, "approve")
+    operators.decide(run, "approve", resources=["Invoices", "Worker"], removals=["Invoices"])
     moved = _wait_for_outcome(operators, run, "Shop")
     log_level = _get_variables(emulator)["LOG_LEVEL"]
 

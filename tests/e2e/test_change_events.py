@@ -32,7 +32,7 @@ class Scenario:
 
     def edit(self, logical_id: str) -> None:
         """Change a resource by hand."""
-        (edit,) = (edit for edit in EDITS if (edit.stack, edit.logical_id) == (STACK, logical_id))
+        edit = next(edit for edit in EDITS if (edit.stack, edit.logical_id) == (STACK, logical_id))
         edit.apply(self.emulator, self.world.get_physical_id(STACK, logical_id))
 
     def send_event(self, source: str, name: str, parameters: dict[str, Any]) -> None:

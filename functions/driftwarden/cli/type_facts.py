@@ -7,9 +7,14 @@ from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from driftwarden.remediation.permissions import list_batch_actions, list_read_actions, list_write_actions
+from driftwarden.remediation.permissions import (
+    list_batch_actions,
+    list_read_actions,
+    list_removal_actions,
+    list_write_actions,
+)
 from driftwarden.remediation.update import list_write_operations
-from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.resources.registry import find_parent_type, get_declaration, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -31,6 +36,8 @@ class TypeSupport:
         read_actions: IAM actions needed to read the type.
         batch_actions: Optional IAM actions for batch reads.
         write_actions: Additional IAM actions needed to revert.
+        additions: How each collection of children is listed and removed, by its name.
+        removal_actions: Additional IAM actions needed to remove additions.
     """
 
     name: str
@@ -42,6 +49,8 @@ class TypeSupport:
     read_actions: tuple[str, ...]
     batch_actions: tuple[str, ...]
     write_actions: tuple[str, ...]
+    additions: dict[str, str]
+    removal_actions: tuple[str, ...]
 
     def as_json(self) -> dict[str, object]:
         """Return the object that `driftwarden types --json` prints."""
@@ -55,6 +64,8 @@ class TypeSupport:
             "readActions": list(self.read_actions),
             "batchActions": list(self.batch_actions),
             "writeActions": list(self.write_actions),
+            "additions": self.additions,
+            "removalActions": list(self.removal_actions),
         }
 
 
@@ -90,7 +101,17 @@ def _describe_type(name: str) -> TypeSupport:
         read_actions=list_read_actions([name]),
         batch_actions=list_batch_actions([name]),
         write_actions=list_write_actions([name]),
+        additions=dict(_describe_children(name)),
+        removal_actions=list_removal_actions([name]),
     )
+
+
+def _describe_children(name: str) -> Iterator[tuple[str, str]]:
+    parent = find_parent_type(name)
+    for collection in parent.children if parent else ():
+        operations = " and ".join(write.operation for write in collection.writes)
+        removal = f"removed by {operations}" if operations else f"only reported: {collection.removal}"
+        yield collection.name, f"listed by {collection.calls[0].operation}; {removal}"
 
 
 def _list_unread_properties(spec: ResourceType) -> Iterator[tuple[str, str]]:
@@ -125,6 +146,10 @@ def format_type_support(support: TypeSupport) -> Iterator[str]:
         yield f"  batch read permissions: {', '.join(support.batch_actions)}"
     for path, reason in support.not_read.items():
         yield f"  not read: {path} ({reason})"
+    for name, description in support.additions.items():
+        yield f"  additions: {name} ({description})"
+    if support.removal_actions:
+        yield f"  removal permissions: {', '.join(support.removal_actions)}"
     if not support.writes:
         yield "  cannot be reverted in place"
         return

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import glob
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from typing import Any, Final
 
+from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 from driftwarden.resources.spec.responses import get_path
@@ -15,6 +18,7 @@ from driftwarden.resources.spec.siblings import SiblingLookup
 SDK_CALL_TYPE: Final = "Custom::AWS"
 """The type of CDK's `AwsCustomResource`, whose `Create` and `Update` properties each hold one API call."""
 
+_MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
 _SECRET_SUFFIX: Final = re.compile(r"-[A-Za-z0-9]{6}$")
 
 
@@ -107,6 +111,23 @@ def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Chi
         if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names
     ]
     return bool(shared) and all(request[name] == child[name] for name in shared)
+
+
+def matches_accepted(accepted: Any, live: Any) -> bool:
+    """Compare a live definition with an accepted one, in which a mask stands for any text.
+
+    Lists are unordered, except for the functions of a pipeline resolver.
+    """
+    if isinstance(accepted, Mapping) and isinstance(live, Mapping):
+        return accepted.keys() == live.keys() and all(
+            value == live[key] if key == "functions" else matches_accepted(value, live[key])
+            for key, value in accepted.items()
+        )
+    if isinstance(accepted, list) and isinstance(live, list):
+        return not any(find_unmatched(accepted, live, matches_accepted))
+    if isinstance(accepted, str) and isinstance(live, str) and accepted != live:
+        return fnmatchcase(live, "*".join(map(glob.escape, _MASKED.split(accepted))))
+    return bool(accepted == live)
 
 
 def iter_strings(value: Any) -> Iterator[str]:

@@ -27,6 +27,7 @@ from fnmatch import fnmatchcase
 from typing import Any
 
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path, SeverityLevel, StackReport
 
@@ -62,6 +63,8 @@ class FileRule:
 
     def covers(self, path: Path) -> bool:
         """Return whether `path` matches the rule's path or is nested in it."""
+        if format_path(path) == format_path(self.path):
+            return True  # Reports print a key with dots, such as a DNS name, without quotes.
         return len(path) >= len(self.path) and all(
             pattern in ("*", segment) for pattern, segment in zip(self.path, path, strict=False)
         )

@@ -46,9 +46,7 @@ class ResourceSelector:
         if not self.paths:
             return True
         selected = self.paths.get(logical_id)
-        return selected is not None and (
-            not selected or any(path[: len(prefix)] == prefix for prefix in selected)
-        )
+        return selected is not None and (not selected or any(_selects(prefix, path) for prefix in selected))
 
     def filter_finding(self, finding: Finding) -> Finding:
         """Move a finding's unselected changes to `ignored`, so that remediation skips them."""
@@ -77,7 +75,7 @@ class ResourceSelector:
             differing = [change.path for change in (*finding.changes, *finding.appeared)]
             differing += [entry.change.path for entry in finding.ignored]
             for path in self.paths.get(finding.logical_id, ()):
-                if any(changed[: len(path)] == path for changed in differing):
+                if any(_selects(path, changed) for changed in differing):
                     continue
                 parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]
                 hint = f"; the change is reported at {parents[0]}: select that path" if parents else ""
@@ -88,6 +86,11 @@ class ResourceSelector:
 
 
 SELECT_ALL: Final = ResourceSelector()
+
+
+def _selects(prefix: Path, path: Path) -> bool:
+    # Reports print a key with dots, such as a CIDR block, without quotes.
+    return path[: len(prefix)] == prefix or format_path(path) == format_path(prefix)
 
 
 def parse_path_argument(text: str) -> Path:

@@ -18,12 +18,14 @@ from driftwarden.core.model import (
     Acceptance,
     AcceptanceTarget,
     Change,
+    ChangeKind,
     Finding,
     Outcome,
     StackRef,
     StateOrigin,
 )
 from driftwarden.core.property_paths import replace_value
+from driftwarden.remediation.child_removal import list_additions
 from driftwarden.remediation.revert import format_unreadable_state
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
@@ -97,6 +99,7 @@ def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
         _plan_acceptance(resource, stack_scan.scanner, findings[resource.record.logical_id])
         for resource in stack_scan.results
         if findings[resource.record.logical_id].outcome is Outcome.DRIFTED
+        or has_additions(findings[resource.record.logical_id])
     ]
     return AcceptPlan(
         ref=stack_scan.report.ref,
@@ -178,10 +181,26 @@ def _plan_acceptance(
     return ResourceAcceptance(
         logical_id=resource.record.logical_id,
         resource_type=resource.record.resource_type,
-        edits=tuple(edits),
+        edits=(*edits, *_plan_additions(resource, scanner, finding)),
         replan=lambda: _plan_acceptance(scanner.scan_resource(resource.record), scanner, finding),
         refused=tuple(refused),
     )
+
+
+def has_additions(finding: Finding) -> bool:
+    """Return whether a resource has additions to accept that do not count as drift."""
+    return any(change.kind is ChangeKind.ADDITION for change in finding.appeared)
+
+
+def _plan_additions(
+    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> Iterator[StateEdit]:
+    """Accept the redacted definition of each added child. `state.json` has no place for it."""
+    for addition in list_additions(resource, finding):
+        change = scanner.resolver.redactor.redact_change(addition.change)
+        yield StateEdit(
+            path=tuple(map(str, change.path)), redacted=change, value=change.aws, target="addition"
+        )
 
 
 def _iter_changes(

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Final
 
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     Change,
 )
@@ -95,10 +96,14 @@ def exclude_unverified(job: RevertJob, scan_selector: ResourceSelector) -> tuple
     skipped: list[str] = []
 
     def narrow(selector: ResourceSelector, items: Iterable[PlanItem]) -> ResourceSelector | None:
-        explicit = {*selector.paths.get(name, ()), *scan_selector.paths.get(name, ())}
+        explicit = {
+            format_path(path) for source in (selector, scan_selector) for path in source.paths.get(name, ())
+        }
         selected = [item for item in items if selector.covers(name, item.path_segments)]
         unsafe = [
-            item for item in selected if item.ownership_unverified and item.path_segments not in explicit
+            item
+            for item in selected
+            if item.ownership_unverified and format_path(item.path_segments) not in explicit
         ]
         if not unsafe:
             return selector

@@ -188,7 +188,8 @@ class RevertWorker:
         """Return `desired` without the approved undeclared values, and their paths."""
         if job.removal is None or job.removal_selector is None:
             return desired, frozenset()
-        if any(item.path_segments[:1] in finding.uncompared_paths for item in job.removal.removable):
+        unlisted = scanned.children.failures if scanned.children else {}
+        if any(item.path_segments[0] in unlisted for item in job.removal.removable):
             return job.build_result(RevertStatus.FAILED, finding.reason), frozenset()
         resolved = plan_removal(scanned, self.scanner, finding)
         if resolved is None:

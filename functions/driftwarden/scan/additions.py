@@ -6,12 +6,12 @@ import hashlib
 import json
 import logging
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.children import find_declarations
+from driftwarden.compare.children import find_declarations, matches_accepted
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -25,6 +25,7 @@ from driftwarden.core.model import (
     Outcome,
     Path,
     Severity,
+    SeverityLevel,
 )
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -38,6 +39,9 @@ MAX_ADDITIONS: Final = 25
 SUMMARY: Final = "*"
 """The second path segment of a summary."""
 _SAMPLE_SIZE: Final = 10
+_DELETED: Final = Severity(
+    level=SeverityLevel.MEDIUM, reason="An accepted addition was deleted", rule="ADD-DELETED"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +111,11 @@ class AdditionScan:
             finding,
             outcome=Outcome.DRIFTED if drift else finding.outcome,
             changes=(*finding.changes, *drift),
+            # A summary replaces the findings of single children, which must not count as resolved.
+            uncompared_paths=(
+                *finding.uncompared_paths,
+                *(change.path[:1] for change in found if change.path[-1] == SUMMARY),
+            ),
             appeared=(*finding.appeared, *(change for change in found if change not in drift)),
         )
 
@@ -123,17 +132,50 @@ class AdditionScan:
             yield change.path, False, scope if change.state is ABSENT else "It changed after it was accepted."
 
     def _compare(self, collection: ChildCollection) -> list[Addition]:
-        children = self._exclude_declared(collection, self.read.list_children(collection), self._context)
+        listed = self.read.list_children(collection)
+        children = self._exclude_declared(collection, listed, self._context)
         children = self._exclude_declared(collection, children, self._context.other_stacks)
-        if len(children) > MAX_ADDITIONS:
-            found = [self._summarize(collection, children)]
-        else:
+        accepted = {
+            item.path: item.value
+            for item in self.read.record.acceptances
+            if item.target == "addition" and item.path[0] == collection.name and item.value is not ABSENT
+        }
+        by_path = dict(self._assign_paths(collection, children))
+        found = []
+        if len(new := by_path.keys() - accepted.keys()) > MAX_ADDITIONS:
+            found.append(self._summarize(collection, [by_path.pop(path) for path in sorted(new)]))
+        found += (self._build_addition(collection, *entry) for entry in by_path.items())
+        if accepted:
             found = [
-                self._build_addition(collection, *entry) for entry in self._assign_paths(collection, children)
+                *self._exclude_accepted(found, accepted),
+                *self._find_deleted(collection, listed, accepted),
             ]
         if found and self._context.other_stacks.describe_failure():
             return [replace(item, change=replace(item.change, ownership_unverified=True)) for item in found]
         return found
+
+    def _exclude_accepted(
+        self, found: Sequence[Addition], accepted: Mapping[Path, Any]
+    ) -> Iterator[Addition]:
+        for addition in found:
+            change = addition.change
+            if change.path not in accepted:
+                yield addition
+            elif addition.collection.name not in self.failures and not matches_accepted(
+                accepted[change.path], change.aws
+            ):
+                yield replace(addition, change=replace(change, state=accepted[change.path]))
+
+    def _find_deleted(
+        self, collection: ChildCollection, listed: Sequence[Child], accepted: Mapping[Path, Any]
+    ) -> Iterator[Addition]:
+        existing = dict(self._assign_paths(collection, listed))
+        for path, definition in accepted.items():
+            if path not in existing and not (path[-1] == SUMMARY and listed):
+                yield Addition(
+                    collection=collection,
+                    change=Change(path=path, state=definition, kind=ChangeKind.ADDITION, severity=_DELETED),
+                )
 
     def _exclude_declared(
         self, collection: ChildCollection, children: list[Child], resources: SiblingLookup

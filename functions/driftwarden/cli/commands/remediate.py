@@ -20,7 +20,7 @@ from driftwarden.core.errors import DriftwardenError, StateUnreadable
 from driftwarden.core.model import Outcome, StackReport, StackState
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.remediation import text
-from driftwarden.remediation.accept import accept, plan_accept
+from driftwarden.remediation.accept import accept, has_additions, plan_accept
 from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter, format_unreadable_state
@@ -91,7 +91,10 @@ def _remediate_stack(
 ) -> int:
     report = scanned.report
     has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
-    if not has_removals and not any(f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings):
+    accepts_additions = options.direction == "accept" and any(map(has_additions, report.findings))
+    if not (has_removals or accepts_additions) and not any(
+        f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings
+    ):
         session.out.print_lines(text.render_no_drift(report, options.direction))
         return SUCCESS
     try:

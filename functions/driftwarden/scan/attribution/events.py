@@ -12,8 +12,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
-from driftwarden.core.model import Change
+from driftwarden.core.model import Change, ChangeKind
+from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.spec.children import parse_resource_name
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
@@ -151,9 +153,12 @@ def find_attribution(
     """
     source, ids = get_event_source(resource_type), frozenset(get_resource_names(physical_id))
     candidates = [
-        Attribution(event=parse_write_event(record), certainty=_rate_certainty(record, changes))
+        Attribution(
+            event=parse_write_event(record),
+            certainty=_rate_addition(record, changes, resource_type) or _rate_certainty(record, changes),
+        )
         for record in records
-        if _is_write_to_service(record, source) and ids & set(walk_strings(get_resource_references(record)))
+        if _is_write_to_service(record, source) and ids & _list_referenced_names(record)
     ]
     newest_first = sorted(candidates, key=lambda candidate: candidate.event.time, reverse=True)
     return min(newest_first, key=lambda candidate: CERTAINTIES.index(candidate.certainty), default=None)
@@ -187,7 +192,39 @@ def _is_write_to_service(record: Mapping[str, Any], source: str) -> bool:
 
 def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
     """Return the fields of a CloudTrail record that can name resources."""
-    return [record.get("requestParameters"), record.get("resources")]
+    # A request to create a NAT gateway or to accept a peering connection does not name the VPC.
+    adds_to_vpc = record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection")
+    return [
+        record.get("requestParameters"),
+        record.get("resources"),
+        record.get("responseElements") if adds_to_vpc else None,
+    ]
+
+
+def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
+    references = set(walk_strings(get_resource_references(record)))
+    return references | {
+        parse_resource_name(value) for value in references if value.startswith(("arn:", "/hostedzone/"))
+    }
+
+
+def _rate_addition(
+    record: Mapping[str, Any], changes: tuple[Change, ...], resource_type: str
+) -> Certainty | None:
+    """Rate an event that creates the kind of child that was added. Return None for other events."""
+    parent = find_parent_type(resource_type)
+    # Lambda appends an API version to its event names.
+    operation = re.sub(r"\d{8}.*", "", _as_string(record.get("eventName")))
+    names = {item.name for item in (parent.children if parent else ()) if item.created_by == operation}
+    paths = [
+        change.path for change in changes if change.kind is ChangeKind.ADDITION and change.path[0] in names
+    ]
+    if not paths or (
+        operation.endswith("Attributes") and "'Policy'" not in str(record.get("requestParameters"))
+    ):
+        return None
+    values = set(walk_strings([record.get("requestParameters"), record.get("responseElements")]))
+    return "exact" if any(path[-1] in values for path in paths) else "operation"
 
 
 def _rate_certainty(record: Mapping[str, Any], changes: tuple[Change, ...]) -> Certainty:

@@ -1,0 +1,316 @@
+"""How additions are accepted, ignored, selected, bounded, masked and attributed."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.ignore_rules import parse_rules
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.scan.attribution.events import find_attribution
+from driftwarden.scan.stack import ScanSettings
+from driftwarden.state import StateStore
+from tests.lifecycle.child_cases import OTHER_ACCOUNT, arn, policy, put_metric_filter
+from tests.lifecycle.conftest import ACCOUNT, BUCKET, REGION, Sandbox
+from tests.lifecycle.gaps import make_failing_stub, stub_operations
+from tests.lifecycle.test_children import (
+    CASES,
+    deploy_other_stack,
+    deploy_parent,
+    fill_emulator_gaps,
+    scan_parent,
+)
+
+GROUP = "/app/web"
+
+
+@pytest.fixture(autouse=True)
+def _gaps(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+    fill_emulator_gaps(sandbox, monkeypatch)
+
+
+def add(sandbox: Sandbox, name: str) -> Any:
+    """Deploy a case's parent, add its child and return the child's declaration."""
+    return next(deploy_parent(sandbox, CASES[name]), None)
+
+
+def list_paths(sandbox: Sandbox) -> list[str]:
+    return sandbox.find_drift().get("Parent", [])
+
+
+def test_addition_is_not_drift_by_default_and_a_plain_revert_keeps_it(sandbox: Sandbox) -> None:
+    add(sandbox, "bucket_policy")
+    sandbox.settings = ScanSettings()
+    assert sandbox.revert() == []
+    (finding,) = sandbox.scan().findings
+    assert (finding.outcome, [change.path for change in finding.appeared]) == (
+        Outcome.CLEAN,
+        [("BucketPolicy",)],
+    )
+
+
+def test_ignore_mode_lists_nothing(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+    add(sandbox, "metric_filter")
+    requests: list[Any] = []
+    stub_operations(
+        sandbox,
+        monkeypatch,
+        dict.fromkeys(("DescribeMetricFilters", "DescribeSubscriptionFilters"), requests.append),
+    )
+    sandbox.settings = ScanSettings(undeclared="ignore")
+    assert (scan_parent(sandbox), requests) == ((), [])
+
+
+def test_accepted_addition_is_quiet_until_it_changes_or_is_deleted(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    sandbox.settings, before = ScanSettings(), sandbox.document
+    sandbox.accept()
+    assert sandbox.document == before
+    sandbox.record("Parent", "AWS::Logs::LogGroup", GROUP, {"LogGroupName": GROUP})
+    assert (scan_parent(sandbox), sandbox.plan().removals) == ((), ())
+
+    sandbox.client("logs").delete_metric_filter(logGroupName=GROUP, filterName="errors")
+    assert [change.aws for change in scan_parent(sandbox)] == [ABSENT]
+    put_metric_filter(sandbox.client, GROUP, "errors", "WARN")
+    (change,) = scan_parent(sandbox)
+    assert (change.state["filterPattern"], change.aws["filterPattern"]) == ("ERROR", "WARN")
+
+
+def test_denied_listing_leaves_the_parent_and_other_children_compared(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    add(sandbox, "metric_filter")
+    sandbox.client("logs").put_retention_policy(logGroupName=GROUP, retentionInDays=1)
+    stub_operations(
+        sandbox,
+        monkeypatch,
+        {"DescribeSubscriptionFilters": make_failing_stub("AccessDeniedException", "List")},
+    )
+    (finding,) = sandbox.scan().findings
+    assert {change.path[0] for change in finding.changes} == {"RetentionInDays", "MetricFilters"}
+    assert (finding.cause, finding.uncompared_paths) == (
+        NotComparedCause.READ_FAILED,
+        (("SubscriptionFilters",),),
+    )
+    assert "logs:DescribeSubscriptionFilters" in finding.reason
+
+
+def test_removal_fails_if_the_listing_fails_or_still_has_the_child(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    add(sandbox, "metric_filter")
+    plan = sandbox.plan()
+    stub_operations(sandbox, monkeypatch, {"DeleteMetricFilter": lambda _: {}})
+    assert [result.status for result in sandbox.revert(plan)] == [RevertStatus.NOT_CONVERGED]
+    stub_operations(
+        sandbox, monkeypatch, {"DescribeMetricFilters": make_failing_stub("AccessDeniedException", "List")}
+    )
+    assert [result.status for result in sandbox.revert(plan)] == [RevertStatus.FAILED]
+
+
+def test_child_that_changed_since_the_plan_is_kept(sandbox: Sandbox) -> None:
+    url = add(sandbox, "queue_policy")[2]["Queues"][1]
+    plan = sandbox.plan()
+    sandbox.client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"Policy": policy("sqs:SendMessage")})
+    assert [result.status for result in sandbox.revert(plan)] == [RevertStatus.CHANGED]
+    assert list_paths(sandbox) == ["QueuePolicy"]
+
+
+def test_ten_thousand_children_give_one_small_finding(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    deploy_parent(sandbox, CASES["subscription"])
+    items = [{"SubscriptionArn": arn("sns", f"news:{number}"), "Owner": ACCOUNT} for number in range(10_000)]
+    items[7777]["Owner"] = OTHER_ACCOUNT
+    stub_operations(sandbox, monkeypatch, {"ListSubscriptionsByTopic": lambda _: {"Subscriptions": items}})
+    (change,) = scan_parent(sandbox)
+    assert change.severity
+    assert (change.aws["Count"], change.aws["Sample"][0], change.severity.level) == (
+        10_000,
+        "7777",
+        "critical",
+    )
+    assert len(json.dumps(change.aws)) < 500
+
+    del items[30:]
+    assert sandbox.revert() == []
+    sandbox.accept()
+    assert scan_parent(sandbox) == ()
+    items[29]["Endpoint"] = "changed"
+    assert list_paths(sandbox) == ["Subscriptions.*"]
+
+
+def test_printed_paths_select_and_ignore_single_children(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    for name in ("a.b", "c.d"):
+        put_metric_filter(sandbox.client, GROUP, name)
+    selector = ResourceSelector.parse(["Parent:MetricFilters.a.b"])
+    sandbox.create_reverter().revert(sandbox.plan(), removals=selector)
+    assert list_paths(sandbox) == ["MetricFilters.c.d", "MetricFilters.errors"]
+
+    sandbox.settings = replace(
+        sandbox.settings,
+        ignore=parse_rules(
+            '[[ignore]]\nstack = "*"\nlogical_id = "Parent"\npath = "MetricFilters.c.d"\nreason = "wanted"'
+        ),
+    )
+    sandbox.revert()
+    sandbox.settings = replace(sandbox.settings, ignore=())
+    assert list_paths(sandbox) == ["MetricFilters.c.d"]
+
+
+def test_unverified_addition_is_removed_only_if_selected(sandbox: Sandbox) -> None:
+    add(sandbox, "route")
+    sandbox.client("s3").put_object(Bucket=BUCKET, Key=f"cdkd/Other/{REGION}/state.json", Body="{")
+    sandbox.store = StateStore(sandbox.clients)
+    sandbox.revert()
+    assert [change.ownership_unverified for change in scan_parent(sandbox)] == [True]
+    sandbox.create_reverter().revert(
+        sandbox.plan(), removals=ResourceSelector.parse(["Parent:Routes.0.0.0.0/0"])
+    )
+    assert scan_parent(sandbox) == ()
+
+
+def test_api_resource_is_not_deleted_with_an_unselected_method(sandbox: Sandbox) -> None:
+    _, resource, properties = add(sandbox, "rest_resource")
+    client, api = sandbox.client("apigateway"), properties["RestApiId"]
+    nested = client.create_resource(restApiId=api, parentId=resource, pathPart="users")["id"]
+    client.put_method(restApiId=api, resourceId=nested, httpMethod="GET", authorizationType="NONE")
+    (result,) = sandbox.create_reverter().revert(
+        sandbox.plan(), removals=ResourceSelector.parse(["Parent:Resources"])
+    )
+    assert (result.status, len(list_paths(sandbox))) == (RevertStatus.FAILED, 3)
+    sandbox.revert()
+    assert list_paths(sandbox) == []
+
+
+def test_access_key_is_deactivated_not_deleted(sandbox: Sandbox) -> None:
+    add(sandbox, "access_key")
+    sandbox.revert()
+    assert [
+        key["Status"] for key in sandbox.client("iam").list_access_keys(UserName="ci")["AccessKeyMetadata"]
+    ] == ["Inactive"]
+
+
+@pytest.mark.parametrize("name", ["graphql_key", "pool_client", "pool_provider"])
+def test_credentials_stay_out_of_reports_plans_and_acceptances(
+    sandbox: Sandbox, leaks: Callable[[str, str], bool], name: str
+) -> None:
+    parent, child = add(sandbox, name)[1].split("|")
+    secret = child if name == "graphql_key" else "planted-provider-value"
+    if name == "pool_client":
+        secret = sandbox.client("cognito-idp").describe_user_pool_client(UserPoolId=parent, ClientId=child)[
+            "UserPoolClient"
+        ]["ClientSecret"]
+    output = f"{sandbox.scan()} {sandbox.plan().model_dump_json()}"
+    sandbox.accept()
+    (acceptance,) = sandbox.state.records["Parent"].acceptances
+    assert not leaks(f"{output} {acceptance} {acceptance.value}", secret)
+    assert scan_parent(sandbox) == ()
+
+
+def test_declaration_for_another_parent_explains_nothing(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    deploy_other_stack(sandbox, ("Logs::MetricFilter", "/other/web|errors", {"LogGroupName": "/other/web"}))
+    assert list_paths(sandbox) == ["MetricFilters.errors"]
+
+
+def test_custom_resource_explains_only_the_child_that_it_creates(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    put_metric_filter(sandbox.client, GROUP, "manual")
+    call = {
+        "service": "CloudWatchLogs",
+        "action": "putMetricFilter",
+        "parameters": {"logGroupName": GROUP, "filterName": "errors"},
+    }
+    sandbox.record("Call", "Custom::AWS", "id", {"Create": json.dumps(call)}, observed=False)
+    assert list_paths(sandbox) == ["MetricFilters.manual"]
+
+
+def test_declared_bus_statement_does_not_hide_an_added_one(sandbox: Sandbox) -> None:
+    deploy_other_stack(sandbox, add(sandbox, "bus_policy"))
+    sandbox.client("events").put_permission(
+        EventBusName="bus", Action="events:PutEvents", Principal="*", StatementId="open"
+    )
+    assert len(list_paths(sandbox)) == 1
+    sandbox.revert()
+    statements = json.loads(sandbox.client("events").describe_event_bus(Name="bus")["Policy"])["Statement"]
+    assert [statement["Sid"] for statement in statements] == ["a"]
+
+
+def test_nat_gateway_is_reported_until_it_is_deleted(sandbox: Sandbox) -> None:
+    deploy_other_stack(sandbox, subnet := add(sandbox, "subnet"))
+    gateway = sandbox.client("ec2").create_nat_gateway(SubnetId=subnet[1], ConnectivityType="private")[
+        "NatGateway"
+    ]["NatGatewayId"]
+    assert list_paths(sandbox) == [f"NatGateways.{gateway}"]
+    sandbox.client("ec2").delete_nat_gateway(NatGatewayId=gateway)
+    assert list_paths(sandbox) == []
+
+
+def test_table_stream_policy_is_reported(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+    deploy_parent(sandbox, CASES["table_policy"])
+    stream = {"StreamViewType": "KEYS_ONLY"}
+    sandbox.client("dynamodb").update_table(
+        TableName="orders", StreamSpecification={**stream, "StreamEnabled": True}
+    )
+    sandbox.record("Parent", "AWS::DynamoDB::Table", "orders", {"StreamSpecification": stream})
+    stub_operations(
+        sandbox,
+        monkeypatch,
+        {
+            "GetResourcePolicy": lambda request: (
+                "/stream/" in request["ResourceArn"] and {"Policy": policy("*", OTHER_ACCOUNT)}
+            )
+        },
+    )
+    assert list_paths(sandbox) == ["StreamPolicy"]
+
+
+@pytest.mark.parametrize(("denied", "expected_requests"), [(False, 1), (True, 5)])
+def test_parents_share_an_account_listing_unless_it_is_denied(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, *, denied: bool, expected_requests: int
+) -> None:
+    add(sandbox, "metric_filter")
+    for name in "abc":
+        sandbox.client("logs").create_log_group(logGroupName=name)
+        sandbox.record(name, "AWS::Logs::LogGroup", name)
+    requests = []
+
+    def count(request: dict[str, Any], response: dict[str, Any]) -> Any:
+        requests.append(request)
+        return (
+            make_failing_stub("AccessDeniedException", "List")(request)
+            if denied and not request
+            else response
+        )
+
+    stub_operations(sandbox, monkeypatch, {}, amended={"DescribeMetricFilters": count})
+    assert sandbox.find_drift() == {"Parent": ["MetricFilters.errors"]}
+    assert len(requests) == expected_requests
+
+
+def test_addition_is_attributed_to_the_event_that_created_it(sandbox: Sandbox) -> None:
+    add(sandbox, "permission")
+    events: list[Any] = [
+        {
+            "eventID": name,
+            "eventName": name,
+            "eventTime": f"2026-01-0{day}T00:00:00Z",
+            "eventSource": "lambda.amazonaws.com",
+            "requestParameters": {"functionName": arn("lambda", "function:fn"), **request},
+        }
+        for day, name, request in (
+            (1, "AddPermission20150331v2", {"statementId": "open"}),
+            (2, "PublishVersion20150331", {}),
+        )
+    ]
+    found = find_attribution(events, scan_parent(sandbox), "fn", "AWS::Lambda::Function")
+    assert found
+    assert (found.event.event_id, found.certainty) == ("AddPermission20150331v2", "exact")
