@@ -28,7 +28,9 @@ from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 
-BUCKET_OPTION_HINT: Final = "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET."
+BUCKET_OPTION_HINT: Final = (
+    "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET, or with state_bucket in a deployment."
+)
 
 MISSING_BUCKET_CODES: Final = frozenset({"NoSuchBucket", "404"})
 _CREDENTIAL_CODES = frozenset(

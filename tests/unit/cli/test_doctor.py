@@ -1,10 +1,12 @@
-"""The `doctor` command and the discovery of a deployment."""
+"""The `doctor` and `scan` commands, and the discovery of a deployment."""
 
 from __future__ import annotations
 
+import io
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
@@ -53,14 +55,16 @@ def deploy(*, watch_events: bool = False) -> None:
     store_scan()
 
 
-def store_scan(*findings: Finding, hours_ago: int = 0, error: Exception | None = None) -> None:
+def store_scan(
+    *findings: Finding, ref: StackRef = SHOP, hours_ago: int = 0, error: Exception | None = None
+) -> None:
     at = datetime.now(UTC) - timedelta(hours=hours_ago)
     scan = ScanMetadata(scan_id="1", account=ACCOUNT, started=at)
     ReportBucket(Clients(), "reports").store_latest(
-        build_failure_report(SHOP, error, scan=scan, finished=at, redactor=Redactor())
+        build_failure_report(ref, error, scan=scan, finished=at, redactor=Redactor())
         if error
         else build_scan_report(
-            StackReport(ref=SHOP, findings=findings), scan=scan, finished=at, redactor=Redactor()
+            StackReport(ref=ref, findings=findings), scan=scan, finished=at, redactor=Redactor()
         )
     )
 
@@ -168,3 +172,38 @@ def test_aws_region_selects_the_region(run: CliRunner, monkeypatch: pytest.Monke
 def test_scan_lists_the_available_names(run: CliRunner) -> None:
     deploy()
     assert "matches Shpo. Available: Shop." in run("scan", "Shpo").err
+
+
+def test_checks_nested_stacks(run: CliRunner) -> None:
+    deploy()
+    for name in ("Shop~Child", "Unwatched"):
+        store_scan(ref=StackRef(name, REGION), error=StateNotFound("There is no state. Check the name."))
+    assert list(get_fixes(run)) == [f"last scan of Shop~Child ({REGION})"]
+
+
+CLEAN_RESPONSE = {
+    "report": f"latest/{ACCOUNT}/{REGION}/Shop.json",
+    "exitStatus": 0,
+    "alerted": False,
+    "problems": [],
+}
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "expected"),
+    [
+        (CLEAN_RESPONSE, 0, "no drift"),
+        (CLEAN_RESPONSE | {"nested": [{"stack": "Shop~Child", "skipped": "busy"}]}, 2, "Shop~Child: Skipped"),
+        (CLEAN_RESPONSE | {"report": "missing"}, 1, "report is unreadable"),
+        ({"errorMessage": "timed out"}, 1, "The scan failed: timed out"),
+    ],
+)
+def test_scan_succeeds_only_with_clean_reports(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, body: dict[str, Any], status: int, expected: str
+) -> None:
+    deploy()
+    response = {"Payload": io.StringIO(json.dumps(body)), "FunctionError": body.get("errorMessage")}
+    monkeypatch.setattr(Clients, "long_running_client", lambda *_: Mock(invoke=lambda **_: response))
+    result = run("scan")
+    assert result.status == status
+    assert expected in result.out

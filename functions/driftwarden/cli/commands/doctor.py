@@ -27,6 +27,7 @@ from driftwarden.fleet.deployment import (
     translate_aws_errors,
 )
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import LATEST
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.state.store import StateStore
 
@@ -106,9 +107,7 @@ def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
     for location in sorted({(scanner.state_bucket, scanner.state_prefix) for scanner in local}):
         stacks = [scanner for scanner in local if (scanner.state_bucket, scanner.state_prefix) == location]
         yield from _catch_errors("state bucket", _check_state_bucket(clients, *location, stacks))
-    yield from _catch_errors(
-        "last scan", _check_scans(deployment, {scanner.stack_id: scanner for scanner in scanners})
-    )
+    yield from _catch_errors("last scan", _check_scanners(deployment, scanners))
     for fleet in fleets:
         yield from _catch_errors(f"fleet {fleet.name}", _check_fleet(deployment, fleet))
     yield from _catch_errors("subscriptions", _check_subscriptions(deployment))
@@ -150,6 +149,23 @@ def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Che
     yield from _check_scans(deployment, {member.stack_id: fleet for member in inventory.members})
 
 
+def _check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
+    """Include nested stacks with a recent report. Older reports belong to nested stacks that were removed."""
+    listed = {scanner.stack_id: scanner for scanner in scanners}
+    nested = {
+        stack: scanner
+        for stack, modified in deployment.reports.list_stacks(LATEST).items()
+        for ancestor in StackRef(stack.name, stack.region).lineage
+        if (scanner := listed.get(StackId(stack.account, stack.region, ancestor)))
+        and not _is_overdue(modified, scanner.interval_minutes)
+    }
+    yield from _check_scans(deployment, nested | listed)
+
+
+def _is_overdue(scanned: datetime, interval_minutes: int) -> bool:
+    return datetime.now(UTC) - scanned > 2 * timedelta(minutes=interval_minutes)
+
+
 def _check_scans(deployment: Deployment, targets: Mapping[StackId, ScanTarget]) -> Iterator[Check]:
     for stack, report in zip(targets, load_latest_reports(deployment.reports, targets), strict=True):
         account = "" if stack.account == deployment.clients.account_id else f", {stack.account}"
@@ -165,7 +181,7 @@ def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int
         return Check("fail", name, "No readable report was found.", f"Run `{command}`.")
     if report.error:
         return _build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
-    if datetime.now(UTC) - parse_timestamp(report.finished_at) > 2 * timedelta(minutes=interval_minutes):
+    if _is_overdue(parse_timestamp(report.finished_at), interval_minutes):
         fix = f"Check that its schedule is enabled, then run `{command}`."
         return Check("fail", name, f"{report.finished_at}, more than two schedule intervals ago.", fix)
     summary = report.summary

@@ -70,7 +70,7 @@ def _load_stack_groups(
         ref: root
         for ref in session.store.list_stacks()
         for root in reversed(selected)
-        if ref.region == root.region and f"{ref.name}~".startswith(f"{root.name}~")
+        if ref == root or ref.is_nested_in(root)
     }
     groups: dict[StackRef, list[StackState]] = {root: [] for root in roots.values()}
     for ref, state in zip(roots, load_states(session, list(roots), raise_errors=False), strict=True):

@@ -82,20 +82,24 @@ def _run_target(deployment: Deployment, target: StackScanTarget | FleetScanTarge
         with translate_aws_errors("run the scan"):
             if isinstance(target, FleetScanTarget):
                 return list(_collect_fleet_results(deployment, target, _run_fleet(deployment, target)))
-            return [_invoke_scanner(deployment, target)]
+            return _invoke_scanner(deployment, target)
     except DriftwardenError as error:
         return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
 
 
-def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> ScanResult:
+def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> list[ScanResult]:
     response = deployment.clients.long_running_client("lambda").invoke(
         FunctionName=target.arn, Payload=json.dumps(target.event).encode()
     )
     body = json.loads(response["Payload"].read())
     if response.get("FunctionError"):
         raise DriftwardenError(f"The scan failed: {body.get('errorMessage', 'see the log of the scanner')}")
+    return [_load_result(deployment, entry) for entry in (body, *body.get("nested", ()))]
+
+
+def _load_result(deployment: Deployment, body: dict[str, Any]) -> ScanResult:
     if "skipped" in body:
-        return ScanResult(name=target.name, exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
+        return ScanResult(name=body["stack"], exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
     stored = deployment.reports.get(body["report"]) if body["report"] else None
     try:
         report = ScanReport.model_validate_json(stored[0] if stored else b"")
@@ -107,7 +111,7 @@ def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> ScanResu
     message = " ".join(
         ["An alert was sent." if body["alerted"] else "No new alert was sent.", *body["problems"]]
     )
-    return ScanResult(name=target.name, exit_status=report.exit_status, message=message, report=report)
+    return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
 
 
 def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
