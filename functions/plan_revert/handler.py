@@ -5,12 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.truncate import shorten
 from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
+from driftwarden.remediation.approval.review import build_review
 from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
 from driftwarden.remediation.approval.selection import get_removable_paths
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
 from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.remaining import list_remaining_drift
 from plan_revert.runs import find_next_run
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RevertRequest, dispatch_step, get_current_time, parse_input
@@ -19,6 +23,7 @@ if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
 _MAX_LISTED = 20
+_MAX_REASON_LENGTH = 1200
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -45,20 +50,25 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     }
     logger.info("Plan created", extra={"result": response})
     if not content.resources and not get_removable_paths(content):
-        return {**response, **_explain_empty_plan(content, stack), "number": 0, "name": ""}
+        return {**response, **_explain_empty_plan(content, stack), "number": 0, "name": "", "review": {}}
     return {
         **response,
+        "review": build_review(plan, environment.build_approval_links(plan)),
         **find_next_run(environment.clients, plan.plan_id, environment.run_arn, environment.audit_store),
     }
 
 
 def _explain_empty_plan(content: PlanContent, stack: RevertibleStack) -> dict[str, Any]:
     """Distinguish a stack without drift from unrevertible drift and from empty state."""
-    if content.refused:
-        reasons = [
-            f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused[:_MAX_LISTED]
-        ]
-        more = len(content.refused) - len(reasons)
+    blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
+    blockers += [
+        f"{removal.logical_id} ({item.path}): {item.cannot}"
+        for removal in content.removals
+        for item in removal.items
+    ]
+    if blockers:
+        reasons = [shorten(text, _MAX_REASON_LENGTH) for text in blockers[:_MAX_LISTED]]
+        more = len(blockers) - len(reasons)
         explanation = "; ".join([*reasons, f"and {more} more"] if more else reasons)
         return {"outcome": "nothingRevertible", "why": f"None of the drift can be reverted: {explanation}"}
     if nested := stack.list_drifted_nested_stacks():
@@ -79,7 +89,7 @@ def _explain_empty_plan(content: PlanContent, stack: RevertibleStack) -> dict[st
 def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, _state = environment.require_run(execution, VERIFY_STATE)
     decision = environment.load_verified_decision(run)
-    content = environment.get_revertible_stack(run.ref).create_plan()
+    rescan = environment.get_revertible_stack(run.ref).scan()
     verification = Verification(
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,
@@ -87,7 +97,9 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         stack=run.stack,
         region=run.region,
         verified_at=format_timestamp(get_current_time()),
-        resources=verify_resources(decision, content),
+        resources=verify_resources(decision, plan_stack(rescan)),
+        still_drifted=list_remaining_drift(rescan.report.findings),
+        not_compared=[finding.logical_id for finding in rescan.report.findings if finding.cause],
     )
     environment.audit_store.put_verification(verification)
     return {

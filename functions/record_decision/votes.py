@@ -27,15 +27,19 @@ class VoteCounter:
         others = [
             vote for vote in self._list_verified_votes(decision) if vote.execution != decision.execution
         ]
-        for vote in others:
-            if (vote.resources, vote.removals) != (decision.resources, decision.removals):
-                raise UsageError(
-                    f"An earlier approval of plan {decision.plan_id} ({vote.execution}) chose "
-                    "other changes. Approve the same, or reject the plan and request the revert again."
-                )
+        # Concurrent votes can disagree. A later vote may then join either of them.
+        if others and not any(_has_same_selection(vote, decision) for vote in others):
+            raise UsageError(
+                f"An earlier approval of plan {decision.plan_id} ({others[0].execution}) chose "
+                "other changes. Approve the same, or reject the plan and request the revert again."
+            )
         self.environment.audit_store.put_vote(decision)
         # List again, so that the later of two concurrent votes sees both.
-        counted = {vote.execution for vote in self._list_verified_votes(decision)} | {decision.execution}
+        counted = {
+            vote.execution
+            for vote in self._list_verified_votes(decision)
+            if _has_same_selection(vote, decision)
+        }
         return decision.model_copy(update={"votes": sorted(counted - {decision.execution})})
 
     def count_missing(self, decision: Decision) -> int:
@@ -64,3 +68,7 @@ class VoteCounter:
             and vote.decision == "approve"
             and source.started_at >= self.run.started_at
         )
+
+
+def _has_same_selection(first: Decision, second: Decision) -> bool:
+    return (first.resources, first.removals) == (second.resources, second.removals)

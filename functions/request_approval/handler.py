@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from driftwarden.core.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
 from driftwarden.notifications.sinks.sns import publish_alert
-from driftwarden.remediation.approval.documents import PlanDocument, RunStatus
+from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.execution_verifier import (
     APPROVAL_STATE,
     RUNNING,
@@ -14,7 +14,7 @@ from driftwarden.remediation.approval.execution_verifier import (
     ExecutionInfo,
 )
 from driftwarden.remediation.approval.identity import lookup_execution_caller, parse_identity
-from driftwarden.remediation.approval.keys import build_plan_key, build_request_name, build_run_name
+from driftwarden.remediation.approval.keys import build_request_name, build_run_name
 from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_approval_notification,
@@ -24,6 +24,7 @@ from driftwarden.remediation.approval.notification import (
     count_hidden_warnings,
 )
 from driftwarden.remediation.approval.notification_text import render_cause
+from driftwarden.remediation.approval.review import build_review
 from request_approval.events import (
     ApprovalRequestEvent,
     OutcomeEvent,
@@ -74,9 +75,11 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
         requested_at=state.entered_at,
         timeout_seconds=environment.approval_seconds,
     )
-    links = _build_approval_links(environment, plan)
+    links = environment.build_approval_links(plan)
     notification = build_approval_notification(approval, plan, links)
-    approval = approval.model_copy(update={"hidden_warnings": count_hidden_warnings(notification)})
+    # An approver may have read either the notification or the console.
+    hidden = max(count_hidden_warnings(notification), build_review(plan, links)["omitted"].get("warnings", 0))
+    approval = approval.model_copy(update={"hidden_warnings": hidden})
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
     emit_approval_metric()
@@ -96,9 +99,7 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
         run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds
     )
     plan = environment.audit_store.get_plan(run.ref, run.plan_id)
-    _publish(
-        environment, build_reminder_notification(approval, plan, _build_approval_links(environment, plan))
-    )
+    _publish(environment, build_reminder_notification(approval, plan, environment.build_approval_links(plan)))
     return {"reminded": True}
 
 
@@ -202,16 +203,6 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}
-
-
-def _build_approval_links(environment: GateEnvironment, plan: PlanDocument) -> NotificationLinks:
-    location = environment.audit_store.get_location(build_plan_key(plan.plan.ref, plan.plan_id))
-    return NotificationLinks(
-        document=location,
-        decide=environment.decide_arn,
-        revert=environment.revert_arn,
-        approvals=environment.approvals,
-    )
 
 
 def _publish(environment: GateEnvironment, notification: Alert) -> None:

@@ -17,15 +17,18 @@ from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import StackRef
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
-from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType
+from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType, PlanDocument
 from driftwarden.remediation.approval.execution_verifier import (
     EnteredState,
     ExecutionVerifier,
     StateMachineArns,
 )
 from driftwarden.remediation.approval.identity import ApproverPolicy
-from driftwarden.remediation.approval.keys import build_run_name
-from driftwarden.remediation.approval.notification import build_rejected_invocation_notification
+from driftwarden.remediation.approval.keys import build_plan_key, build_run_name
+from driftwarden.remediation.approval.notification import (
+    NotificationLinks,
+    build_rejected_invocation_notification,
+)
 from driftwarden.remediation.approval.stack_settings import RevertibleStack, StackRevertSettings
 from driftwarden.scan.resource import UndeclaredMode
 from driftwarden.state.keys import DEFAULT_PREFIX
@@ -165,6 +168,13 @@ class GateEnvironment(FunctionEnvironment):
             approvers=self.approvers,
             groups=self.approver_groups,
             personal_identities=self.personal_identities,
+        )
+
+    def build_approval_links(self, plan: PlanDocument) -> NotificationLinks:
+        """Build the links that an approver needs to read a stored plan and decide on it."""
+        location = self.audit_store.get_location(build_plan_key(plan.plan.ref, plan.plan_id))
+        return NotificationLinks(
+            document=location, decide=self.decide_arn, revert=self.revert_arn, approvals=self.approvals
         )
 
     def require_run(self, execution: str, *states: str) -> tuple[RunInput, EnteredState]:

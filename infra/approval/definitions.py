@@ -12,6 +12,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core import errors
+from infra.approval.error_names import (
+    INVALID_REQUEST_ERRORS,
+    NON_RETRYABLE_ERRORS,
+    SERVICE_UNAVAILABLE,
+    TRANSIENT_ERRORS,
+    list_error_names,
+)
 from infra.shared.asl import (
     CRASH_ERRORS,
     EXECUTION_EXISTS_ERRORS,
@@ -26,27 +33,6 @@ from infra.shared.asl import (
     build_retrier,
 )
 
-
-def _list_error_names(*classes: type[errors.DriftwardenError]) -> list[str]:
-    """Lambda reports an error by its exact class name, so a name does not match subclasses."""
-    return [error_class.__name__ for error_class in classes]
-
-
-SERVICE_UNAVAILABLE = errors.ServiceUnavailableError.__name__
-"""Raised by a function when its own call to Step Functions fails."""
-TRANSIENT_ERRORS = [errors.PublishError.__name__, SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS]
-INVALID_REQUEST_ERRORS = _list_error_names(errors.UsageError, errors.GateError)
-"""The request is malformed or the stack allows no reverts."""
-NON_RETRYABLE_ERRORS = _list_error_names(
-    errors.UnverifiedInvocationError,
-    errors.GateError,
-    errors.NotAllowed,
-    errors.PlanMismatch,
-    errors.UnknownPlan,
-    errors.UsageError,
-    errors.ConfigurationError,
-    errors.RoleNotAssumed,
-)
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
 """Functions receive only the execution ARN and fetch everything else from Step Functions."""
 
@@ -164,7 +150,7 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
 
 def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
     counts = ("resources", "removals", "refused")
-    result_keys = ("outcome", "planId", "number", "name", "plan", *counts, "requestedBy", "why")
+    result_keys = ("outcome", "planId", "number", "name", "plan", *counts, "requestedBy", "why", "review")
     outcomes = {
         "planned": "Open",
         "alreadyOpen": "AlreadyOpen",
@@ -205,6 +191,8 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                     "region.$": "$.region",
                     "reason.$": "$.reason",
                     "requestedBy.$": "$.plan.requestedBy",
+                    # Approvers may read a run's input, but not its history, which contains the task token.
+                    "review.$": "$.plan.review",
                     "request.$": "$$.Execution.Id",
                     "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID.$": "$$.Execution.Id",
                 },
@@ -259,7 +247,7 @@ def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
             ),
             "ResultPath": "$.identity",
             "Retry": [
-                build_retrier(_list_error_names(errors.IdentityUnknown), 60, 30, backoff=1),
+                build_retrier(list_error_names(errors.IdentityUnknown), 60, 30, backoff=1),
                 build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5),
             ],
             "Catch": [build_catcher(["States.ALL"], "NotifyFailed")],
@@ -271,6 +259,7 @@ def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
 def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: str) -> dict[str, State]:
     return {
         "WaitForApproval": {
+            "Comment": "See review in the execution input for the changes, warnings and decisions.",
             "Type": "Task",
             "Resource": f"{LAMBDA_INVOKE.format(partition=functions.partition)}.waitForTaskToken",
             "TimeoutSeconds": seconds,
@@ -303,7 +292,7 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
         # Listed first because the last retrier matches any error.
         build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
         # Each attempt completes some resources.
-        build_retrier(_list_error_names(errors.DeadlineExceededError), 1, 100, backoff=1),
+        build_retrier(list_error_names(errors.DeadlineExceededError), 1, 100, backoff=1),
         build_retrier(TRANSIENT_ERRORS, 2, 5),
         build_retrier(CRASH_ERRORS, 10, 3),
     ]
@@ -317,8 +306,8 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
     return {
         "Execute": {
             **execute,
-            "Retry": [build_retrier(_list_error_names(errors.LockHeld), 1, 0), *retriers],
-            "Catch": [build_catcher(_list_error_names(errors.LockHeld), "NotifyWaiting", "$.locked"), failed],
+            "Retry": [build_retrier(list_error_names(errors.LockHeld), 1, 0), *retriers],
+            "Catch": [build_catcher(list_error_names(errors.LockHeld), "NotifyWaiting", "$.locked"), failed],
         },
         "NotifyWaiting": {
             **build_invoke_task(
@@ -334,7 +323,7 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
         "ExecuteAfterUnlock": {
             **execute,
             # The lock of a crashed attempt expires after 30 minutes.
-            "Retry": [build_retrier(_list_error_names(errors.LockHeld), 60, 6), *retriers],
+            "Retry": [build_retrier(list_error_names(errors.LockHeld), 60, 6), *retriers],
             "Catch": [failed],
         },
         "Verify": {
@@ -365,7 +354,7 @@ def _build_notification_states(functions: WorkflowTargets, transitions: dict[str
         "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 5)],
         # For an unverified execution, only the rejected attempt is reported.
         "Catch": [
-            build_catcher(_list_error_names(errors.UnverifiedInvocationError), "Refused"),
+            build_catcher(list_error_names(errors.UnverifiedInvocationError), "Refused"),
             build_catcher(["States.ALL"], "NotificationFailed", "$.notificationError"),
         ],
     }

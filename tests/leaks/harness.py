@@ -175,7 +175,7 @@ class LeakHarness:
         self.states.enter(run, "NotifyFailed", error={"Error": "E", "Cause": reason})
         yield "notifyFailure", self._run_step("notifyOutcome", run, notifier, name="notifyFailure")
         self.states.end(run, "ABORTED", cause=reason)
-        yield "tell of a stop", self._run_step("stopped", run, notifier, name="tell of a stop")
+        yield "notifyStopped", self._run_step("notifyStopped", run, notifier)
 
     def _run_step(self, step: str, execution: str, handler: Any, *, name: str = "", **extra: Any) -> Outputs:
         """Invoke a handler as a Step Functions task does."""

@@ -14,7 +14,7 @@ from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_se
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import StoredModel
-from driftwarden.core.model import ABSENT, Change, Path, StackRef, StateOrigin
+from driftwarden.core.model import ABSENT, Change, Path, SeverityLevel, StackRef, StateOrigin
 from driftwarden.remediation.digest import compute_digest, strip_fingerprints
 
 UNVERIFIED_WARNING: Final = (
@@ -191,6 +191,16 @@ class RemovableResource(_PlanEntry):
         return tuple(item for item in self.items if not item.cannot)
 
 
+class PlanRisk(StoredModel):
+    """A protection that a planned change or removal weakens, according to the severity rules."""
+
+    logical_id: str
+    path: str
+    removal: bool
+    severity: SeverityLevel
+    reason: str
+
+
 class PlanContent(StoredModel):
     """The content that an approval covers. Its SHA-256 is the plan id."""
 
@@ -201,6 +211,7 @@ class PlanContent(StoredModel):
     resources: tuple[PlannedResource, ...]
     refused: tuple[RefusedResource, ...]
     removals: tuple[RemovableResource, ...] = Field(default=())
+    risks: tuple[PlanRisk, ...] = Field(default=())
     _order: tuple[str, ...] = PrivateAttr(default=())
 
     def set_order(self, names: Iterable[str]) -> Self:

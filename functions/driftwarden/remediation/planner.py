@@ -36,6 +36,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.removal import plan_removal
+from driftwarden.remediation.risks import assess_risks
 from driftwarden.remediation.scope import is_within, list_written_paths, mask_path, overlaps
 from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
@@ -84,6 +85,7 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
         resources=steps,
         refused=_sort_by_logical_id([*_collect_refusals(planned), *unreadable]),
         removals=removals,
+        risks=assess_risks(steps, removals, scanner.state.records),
     ).set_order(
         sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
     )

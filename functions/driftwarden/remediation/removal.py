@@ -86,10 +86,18 @@ def plan_removal(
         )
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
-        log_internal_error(
+        fault = log_internal_error(
             log, f"planning removals of {record.logical_id} ({record.resource_type}) failed", error
         )
-        return None
+        reason = f"a value has an unexpected shape ({fault}); remove undeclared values manually"
+        removal = RemovableResource(
+            logical_id=record.logical_id,
+            type=record.resource_type,
+            physical_id=baseline.redactor.redact_text(record.physical_id),
+            items=(PlannedRemoval(path="*", how="", cannot=reason, warnings=()),),
+            live_digest="",
+        )
+        return ResolvedRemoval(removal=removal, edits={})
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,9 @@ from driftwarden.remediation.plan_models import (
     RefusedResource,
     RevertStatus,
 )
+from driftwarden.remediation.remaining import list_remaining_drift
 from driftwarden.remediation.revert_jobs import RevertResult
+from driftwarden.remediation.risks import list_plan_warnings
 
 REPLACE_ADVICE: Final = "Deploy the stack with `cdkd deploy --replace`, or destroy it and deploy it again."
 
@@ -41,13 +43,15 @@ _REFUSAL_LABELS: Final = {
 }
 
 
-def render_revert_plan(plan: PlanContent) -> Iterator[StyledLine]:
-    """Render the steps and refusals of a revert plan."""
+def render_revert_plan(plan: PlanContent, *, removals: bool = False) -> Iterator[StyledLine]:
+    """Render a plan's warnings, steps and refusals. `removals` includes the warnings about removals."""
     yield StyledLine(
         f"{format_stack(plan.ref)}: --revert plan (AWS <- state), "
         f"{_format_resource_count(len(plan.resources))}",
         "title",
     )
+    for logical_id, warning in list_plan_warnings(plan, removals=removals):
+        yield StyledLine(f"  ! WARNING {_escape(logical_id)}: {_escape(warning)}", "warn")
     for step in plan.resources:
         yield from _render_step(step)
     for refusal in plan.refused:
@@ -145,6 +149,15 @@ def render_summary(results: Iterable[RevertResult], refusals: Iterable[RefusedRe
     return StyledLine(
         f"Revert summary: {text}", "good" if set(counts) <= {"reverted", "left alone"} else "warn"
     )
+
+
+def render_remaining_drift(findings: Iterable[Finding]) -> Iterator[StyledLine]:
+    """List the drift that remains after a revert, most severe first."""
+    remaining = list_remaining_drift(findings)
+    if remaining:
+        yield StyledLine(f"Still drifted ({len(remaining)}):", "warn")
+    for entry in remaining:
+        yield StyledLine(f"  {entry.description}", "warn")
 
 
 def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import Properties, ResourceState
@@ -28,7 +29,7 @@ from driftwarden.secrets.mask import (
 )
 from driftwarden.secrets.names import NON_SECRET_PARENTS
 from driftwarden.secrets.parts import extract_interpolated_secrets
-from driftwarden.secrets.patterns import find_credential_spans
+from driftwarden.secrets.patterns import find_credential_spans, find_yaml_credential_spans
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
@@ -36,6 +37,8 @@ _MAX_SECRET_LENGTH: Final = 4096
 """Longer values are unlikely to be embedded in other text."""
 
 _NAME_SUFFIXES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
+_RANDOM_KEY: Final = re.compile(r"(?=(?:\D*+\d){3})(?=.*[a-z])[\w+/=\-]{16,512}")
+"""A generated map key, as in a map from API keys to their owners."""
 _SEPARATORS: Final = re.compile(r"[/:|]")
 
 
@@ -61,6 +64,8 @@ def register_live_secrets(live: Properties, record: ResourceState, baseline: Res
     credentials: list[str] = []
     _collect(live, credentials)
     credentials += _iter_type_specific_credentials(live, record)
+    if may_contain_secrets(record):
+        credentials += filter(_is_redactable, _iter_secret_keys(record.properties, live))
     if baseline.mask is not None:
         credentials += filter(_is_redactable, _iter_masked_strings(live, baseline.mask))
         credentials += filter(_is_redactable, extract_interpolated_secrets(record.properties, live))
@@ -89,7 +94,11 @@ def redact_request_values(
 
     for key, value in values.items():
         mask_credentials(value, (key,), record.resource_type, collect)
-    variants = {variant for value in sensitive_values - {MASK} for variant in generate_variants(value)}
+    for document in _iter_strings(values):
+        sensitive_values.update(
+            document[start:end].strip("\"' \r") for start, end in find_yaml_credential_spans(document)
+        )
+    variants = {variant for value in sensitive_values - {MASK, ""} for variant in generate_variants(value)}
     for variant in sorted(variants, key=len, reverse=True):
         text = text.replace(variant, MASK)
     return text
@@ -100,12 +109,16 @@ def _collect(properties: Mapping[str, Any], credentials: list[str]) -> None:
     secret_field = find_secret_value_field(properties, ())
     for key, item in properties.items():
         kind = type(item)
+        if not key.isalnum():
+            _collect_text(key, credentials)
         if kind is str:
             if (key == secret_field or is_named_like_secret(key)) and _is_redactable(item):
                 credentials.append(item)
             elif len(item) >= MIN_SECRET_LENGTH:
                 _collect_text(item, credentials)
         elif kind is dict:
+            if is_named_like_secret(key):
+                credentials += filter(_RANDOM_KEY.fullmatch, item)
             if key not in NON_SECRET_PARENTS:
                 _collect(item, credentials)
         elif kind is list:
@@ -153,6 +166,21 @@ def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
             for leaf in record.no_echo_leaves
             if isinstance(value := get_nested_value(properties, leaf), str)
         )
+
+
+def _iter_secret_keys(recorded: Any, live: Any) -> Iterator[str]:
+    """Yield the unrecorded keys of each map that has a secret key. Any of them may be its former value."""
+    recorded, live = (
+        parse_embedded_json(side) if isinstance(side, str) else side for side in (recorded, live)
+    )
+    if isinstance(recorded, Mapping) and isinstance(live, Mapping):
+        if any(map(_has_placeholder, recorded)):
+            yield from live.keys() - recorded.keys()
+        for key in recorded.keys() & live.keys():
+            yield from _iter_secret_keys(recorded[key], live[key])
+    elif isinstance(recorded, list) and isinstance(live, list):
+        for recorded_item, live_item in product(recorded, live):
+            yield from _iter_secret_keys(recorded_item, live_item)
 
 
 def _build_mask(value: Any) -> SecretMask | None:

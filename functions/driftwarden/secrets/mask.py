@@ -63,7 +63,7 @@ def parse_json_document(text: str) -> Any:
     if text.lstrip()[:1] in ("{", "["):
         try:
             document = json.loads(text)
-        except ValueError:
+        except (ValueError, RecursionError):
             return ABSENT
         if isinstance(document, dict | list):
             return document

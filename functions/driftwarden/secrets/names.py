@@ -74,7 +74,8 @@ _ASSIGNMENT_NAMES: Final = frozenset(
 def is_credential_name(name: str) -> bool:
     """Return whether a property or map key with this name contains a credential."""
     normalized = _normalize_name(name).removesuffix("s")
-    if normalized in _SECRET_HEADERS:
+    # API Gateway prefixes header names, as in `integration.request.header.Authorization`.
+    if normalized.rpartition("header")[2] in _SECRET_HEADERS:
         return True
     return (
         normalized.endswith(_CREDENTIAL_SUFFIXES)

@@ -14,6 +14,7 @@ from typing import Final
 from driftwarden.secrets.matcher import Span, merge_spans, replace_spans
 from driftwarden.secrets.names import is_assigned_secret
 from driftwarden.secrets.references import MASK
+from driftwarden.secrets.text_formats import iter_format_spans, iter_yaml_spans
 
 # Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
 # Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
@@ -119,9 +120,9 @@ def find_credential_spans(text: str) -> list[Span]:
     """Return the sorted, non-overlapping spans of credentials in a string.
 
     Detects vendor tokens, private keys, URL signatures, and passwords in URLs, assignments, command arguments
-    and headers.
+    and headers, as well as the formats in `text_formats`.
     """
-    spans: list[Span] = []
+    spans = _filter_literals(text, iter_format_spans(text))
     if len(text) >= _MIN_TOKEN_LENGTH:
         spans += (
             match.span() for match in _VENDOR_TOKEN.finditer(text) if _is_word_start(text, match.start())
@@ -149,15 +150,27 @@ def mask_yaml_credentials(text: str) -> str:
 
     Use this only on property values. In prose, a colon does not imply an assignment.
     """
-    spans = []
-    for match in _YAML_LINE.finditer(text) if ":" in text else ():
+    spans = find_yaml_credential_spans(text)
+    return replace_spans(text, spans, MASK) if spans else text
+
+
+def find_yaml_credential_spans(text: str) -> list[Span]:
+    """Return the sorted, non-overlapping spans that `mask_yaml_credentials` masks."""
+    if ":" not in text:
+        return []
+    spans = _filter_literals(text, iter_yaml_spans(text))
+    for match in _YAML_LINE.finditer(text):
         value = match["line"]
         is_whole_text = match.span() == (0, len(text))
         if is_whole_text and (" " in value or value.isalpha()):
             continue  # "Secret: see the runbook", "AccessToken: hours"
         if is_assigned_secret(match["name"]) and is_literal_value(value.strip("\"' ")):
             spans.append(match.span("line"))
-    return replace_spans(text, merge_spans(spans), MASK) if spans else text
+    return merge_spans(spans)
+
+
+def _filter_literals(text: str, spans: Iterator[Span]) -> list[Span]:
+    return [(start, end) for start, end in spans if is_literal_value(text[start:end].strip("\"' \r\n"))]
 
 
 def _find_labelled_credentials(text: str) -> Iterator[Span]:

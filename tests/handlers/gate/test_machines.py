@@ -28,6 +28,7 @@ PLANNED = {
     "refused": 0,
     "requestedBy": None,
     "why": "",
+    "review": {},
 }
 
 
@@ -302,6 +303,18 @@ class TestWithRealHandlers:
         assert (gate.live("Orders"), gate.live("Returns")) == (30, 120)
         (outcome,) = gate.list_documents("outcomes")
         assert outcome["ending"] == "reverted"
+
+    def test_waiting_execution_shows_changes_and_a_working_decision(
+        self, whole: tuple[Any, Interpreter]
+    ) -> None:
+        gate, interpreter = whole
+        _, run = self.open_run(interpreter)
+        interpreter.wait_until(lambda: gate.list_documents("approvals"))
+        review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
+        assert review["resources"][0]["changes"] == [{"path": "VisibilityTimeout", "from": 120, "to": 30}]
+        interpreter.start("decide", review["decisions"]["approve"])
+        assert interpreter.wait_for_end(run)["status"] == "SUCCEEDED"
+        assert gate.live("Orders") == 30
 
     def test_directly_started_run_is_rejected_and_reported(self, whole: tuple[Any, Interpreter]) -> None:
         gate, interpreter = whole

@@ -103,7 +103,7 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     assert payload["decide"]["approveSome"] == {
         "planId": plan["planId"],
         "decision": "approve",
-        "reason": "...",
+        "reason": "Reviewed the plan",
         "resources": ["Orders"],
     }
     assert payload["expiresAt"] == "2999-01-01T01:00:00Z"

@@ -184,7 +184,7 @@ def test_credential_in_structured_value_is_masked(value: Any, path: tuple[str, .
         {"Description": base64.b64encode(b"just a text without anything in it").decode()},
         {"ImageUri": "a/b@sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"},
         {"Text": "mode: live\nname: token-service\nkey: value\n"},
-        {"Text": "password: ${DB_PASSWORD}\ntoken: |\n  x\nsecret: !Ref Secret\n"},
+        {"Text": "password: ${DB_PASSWORD}\ntoken: |\n  ${TOKEN}\nsecret: !Ref Secret\n"},
     ],
 )
 def test_similar_non_secret_is_unchanged(value: Any) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from typing import Final, Literal, TypeAlias
 
@@ -17,15 +17,20 @@ from driftwarden.cli.commands.session import (
     warn_unmatched_paths,
 )
 from driftwarden.core.errors import DriftwardenError, StateUnreadable
-from driftwarden.core.model import Outcome, StackReport, StackState
-from driftwarden.core.selector import SELECT_ALL
+from driftwarden.core.model import NotComparedCause, Outcome, StackReport, StackState
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation import text
 from driftwarden.remediation.accept import accept, has_additions, plan_accept
 from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter, format_unreadable_state
 from driftwarden.remediation.revert_jobs import RevertResult
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+from driftwarden.scan.stack import (
+    ScanSettings,
+    StackScanDetails,
+    scan_stacks,
+    scan_with_details,
+)
 
 Direction: TypeAlias = Literal["accept", "revert"]
 
@@ -96,13 +101,15 @@ def _remediate_stack(
         f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings
     ):
         session.out.print_lines(text.render_no_drift(report, options.direction))
+        if options.direction == "revert":
+            _print_remaining_drift(session, scanned, settings, [])
         return SUCCESS
     try:
         if scanned.scanner.state.unreadable:
             raise StateUnreadable(format_unreadable_state(scanned.scanner.state))
         if options.direction == "accept":
             return _accept(session, scanned, options)
-        return _revert(session, plan_stack(scanned), scanned.report, settings, options)
+        return _revert(session, plan_stack(scanned), scanned, settings, options)
     except DriftwardenError as error:
         session.out.print_error(str(error))
         return FAILED
@@ -134,12 +141,12 @@ def _get_accept_exit_code(deleted: Sequence[object]) -> int:
 def _revert(
     session: CommandSession,
     plan: PlanContent,
-    report: StackReport,
+    scanned: StackScanDetails,
     settings: ScanSettings,
     options: RemediationOptions,
 ) -> int:
-    session.out.print_lines(text.render_revert_plan(plan))
-    session.out.print_lines(text.render_not_compared(report))
+    session.out.print_lines(text.render_revert_plan(plan, removals=options.remove_undeclared))
+    session.out.print_lines(text.render_not_compared(scanned.report))
     session.out.print_lines(text.render_removals(plan, requested=options.remove_undeclared))
     removal_count = plan.removable_count if options.remove_undeclared else 0
     results: list[RevertResult] = []
@@ -156,11 +163,34 @@ def _revert(
         results = _execute_revert(session, reverter, plan, options)
     elif options.dry_run or plan.resources or removal_count:
         return SUCCESS
+    _print_remaining_drift(session, scanned, settings, results)
     session.out.print_lines([text.render_summary(results, plan.refused)])
     has_unremovable = options.remove_undeclared and any(
         item.cannot for removal in plan.removals for item in removal.items
     )
     return max(_get_revert_exit_code(plan, results), PARTIAL if has_unremovable else SUCCESS)
+
+
+def _print_remaining_drift(
+    session: CommandSession,
+    scanned: StackScanDetails,
+    settings: ScanSettings,
+    results: Iterable[RevertResult],
+) -> None:
+    """Rescan the resources that were updated or only partly selected, and print all open findings."""
+    findings = {finding.logical_id: finding for finding in scanned.report.findings}
+    stale = {result.logical_id for result in results} | {
+        name for name, paths in settings.only.paths.items() if paths
+    }
+    if stale:
+        settings = replace(settings, only=ResourceSelector(paths=dict.fromkeys(stale, ())))
+        (report,) = scan_stacks(
+            [scanned.scanner.state], session.clients, settings=settings, redactor=session.redactor
+        )
+        findings |= {finding.logical_id: finding for finding in report.findings}
+        if any(finding.cause is NotComparedCause.READ_FAILED for finding in report.findings):
+            session.out.print_lines(text.render_not_compared(report))
+    session.out.print_lines(text.render_remaining_drift(findings.values()))
 
 
 def _execute_revert(

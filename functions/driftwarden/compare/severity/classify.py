@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import cache, lru_cache
 from typing import Any, Final
 
+from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.severity.additions import CROSS_ACCOUNT, is_shared_by_added_policy
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import classify_managed_policies, classify_policies
@@ -80,9 +81,11 @@ def classify_change(
     """
     if change.kind is ChangeKind.ADDITION and change.severity:
         return change.severity  # The scan rated the child before it was redacted.
-    severities = _classify_access_change(change, resource_type, declared or {})
+    severities = classify_access_change(change, resource_type, declared or {})
     if severities is None:
-        severities = [_classify_leaf(leaf, resource_type, access_tags) for leaf in split_change(change)]
+        severities = [_classify_leaf(leaf, resource_type) for leaf in split_change(change)]
+        if TAGS_RULE.severity in severities and _get_tag_keys(change) & {key.lower() for key in access_tags}:
+            severities.append(_ACCESS_TAG)
     if account and is_shared_by_added_policy(change, account):
         severities = [*severities, CROSS_ACCOUNT]
     worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
@@ -122,9 +125,7 @@ def _classify_finding(
     )
 
 
-def _classify_access_change(
-    change: Change, resource_type: str, declared: Properties
-) -> list[Severity] | None:
+def classify_access_change(change: Change, resource_type: str, declared: Properties) -> list[Severity] | None:
     """Classify a change to security group rules or policies. Return None for other changes."""
     name = str(change.path[0]) if change.path else ""
     if (
@@ -147,29 +148,34 @@ def _to_properties(name: str, value: Any) -> dict[str, Any]:
 
 
 @lru_cache(maxsize=4096)
-def _get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...]:
+def get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...]:
+    """Return the built-in rules for a leaf path, in which list indexes are `*`."""
     return tuple(rule for rule in get_severity_rules(resource_type) if rule.matches_path(path))
 
 
-def _classify_leaf(leaf: LeafChange, resource_type: str, access_tags: frozenset[str]) -> Severity:
+def _classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
     """Return the highest matching severity, low if a rule matches in reverse, or else the default."""
-    rules = _get_rules_for_path(resource_type, leaf.path)
+    rules = get_rules_for_path(resource_type, leaf.path)
     severity = min(
         (rule.severity for rule in rules if rule.when(leaf.before, leaf.after)), key=_get_rank, default=None
     )
     if severity is not None:
-        is_tag = severity is TAGS_RULE.severity and access_tags and _get_tag_keys(leaf) & access_tags
-        return _ACCESS_TAG if is_tag else severity
+        return severity
     for rule in rules:
         if not rule.symmetric and rule.when(leaf.after, leaf.before):
             return Severity(level=SeverityLevel.LOW, reason=STRICTER_REASON, rule=rule.id)
     return _DEFAULT_SEVERITY
 
 
-def _get_tag_keys(leaf: LeafChange) -> set[str]:
-    """Return the strings in a tag change that may be tag keys."""
-    path_keys = {str(step) for step in leaf.path if isinstance(step, str)} - _TAG_STRUCTURE_KEYS
-    return path_keys | {side for side in (leaf.before, leaf.after) if isinstance(side, str)}
+def _get_tag_keys(change: Change) -> set[str]:
+    """Return the keys of the changed tags in lowercase, because IAM condition keys ignore case."""
+    keys = {str(step) for leaf in split_change(change) for step in leaf.path} - _TAG_STRUCTURE_KEYS
+    before, after = (side if isinstance(side, list) else [side] for side in (change.state, change.aws))
+    changed = [
+        tag for tag in (*before, *after) if isinstance(tag, Mapping) and (tag in before) != (tag in after)
+    ]
+    keys |= {str(tag[name]) for tag in changed for name, _ in TAG_FIELD_NAMES if name in tag}
+    return {key.lower() for key in keys}
 
 
 def _collect_access_tags(records: Iterable[ResourceState]) -> frozenset[str]:

@@ -125,7 +125,7 @@ def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str 
 _NARROWER: Final = _build_severity(
     "A-NARROW", SeverityLevel.LOW, "fewer permissions than deployed: may break the application"
 )
-_WIDER: Final = _build_severity("A-WIDE", SeverityLevel.HIGH, "more permissions than deployed")
+_WIDER: Final = _build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
 
 
 def _classify_identity_policy(

@@ -188,9 +188,15 @@ def _covers_conditions(wide: Any, narrow: Any) -> bool:
         if not isinstance(keys, Mapping) or not isinstance(narrow_keys, Mapping):
             return False
         for key, values in keys.items():
-            if key not in narrow_keys or not _to_string_set(narrow_keys[key]) <= _to_string_set(values):
+            if key not in narrow_keys or not _covers_values(str(operator), values, narrow_keys[key]):
                 return False
     return True
+
+
+def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
+    """Each extra value widens a positive operator, but narrows a negated one such as StringNotEquals."""
+    wide_values, narrow_values = _to_string_set(wide), _to_string_set(narrow)
+    return wide_values <= narrow_values if "not" in operator.lower() else narrow_values <= wide_values
 
 
 def _to_string_set(value: Any) -> set[str]:

@@ -16,6 +16,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import StoredModel
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.plan_models import PlanContent, PlannedChange, RevertStatus
+from driftwarden.remediation.remaining import RemainingDrift
 
 SCHEMA_VERSION: Final = 1
 PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
@@ -140,6 +141,10 @@ class Verification(_RunDocument):
 
     verified_at: str
     resources: list[VerifiedResource]
+    still_drifted: list[RemainingDrift] = Field(default=[])
+    """All drift in the stack after the revert, approved or not, most severe first."""
+    not_compared: list[str] = Field(default=[])
+    """Logical ids of the resources that the rescan could not fully compare."""
 
 
 class RunStatus(StrEnum):

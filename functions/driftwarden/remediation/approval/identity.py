@@ -5,7 +5,7 @@ from __future__ import annotations
 import fnmatch
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -38,15 +38,19 @@ class CallerIdentity:
         canonical_arn: The ARN without caller-chosen parts, such as the session name.
         directory: The identity store in which `person` is unique; one person may exist in several. Empty for
             a principal listed in `personal_identities`.
+        principal_id: The unique id of an IAM or IAM Identity Center user, which survives a rename.
     """
 
     arn: str
     person: str
     canonical_arn: str
     directory: str = ""
+    principal_id: str = ""
 
     def is_distinct_from(self, other: CallerIdentity) -> bool:
         """Return whether the two identities are known to be different people."""
+        if self.principal_id and self.principal_id == other.principal_id:
+            return False
         comparable = self.directory == other.directory or not (self.directory and other.directory)
         return comparable and self.person != other.person
 
@@ -201,25 +205,33 @@ def parse_identity(
     issuer = context.get("sessionIssuer") or {}
     match user_identity.get("type"):
         case "IAMUser":
-            return _identify_user(arn, arn, personal_identities)
+            return _identify_user(arn, user_identity, personal_identities)
         case "FederatedUser" if issuer.get("type") == "IAMUser":
             # The caller chooses the federated user's name, so use the issuing user.
-            return _identify_user(arn, str(issuer["arn"]), personal_identities)
+            return _identify_user(arn, issuer, personal_identities)
         case "AssumedRole":
-            return _identify_session(
+            session = _identify_session(
                 arn, str(issuer.get("arn") or ""), context.get("sourceIdentity"), personal_identities
+            )
+            # A session's own principalId contains the user name, so it changes with a rename.
+            return replace(
+                session, principal_id=str((user_identity.get("onBehalfOf") or {}).get("userId") or "")
             )
         case _:
             # AWS services and the root user do not identify an individual.
             return CallerIdentity(arn=arn, person="", canonical_arn=arn)
 
 
-def _identify_user(arn: str, user: str, personal_identities: Sequence[str]) -> CallerIdentity:
+def _identify_user(
+    arn: str, principal: Mapping[str, Any], personal_identities: Sequence[str]
+) -> CallerIdentity:
+    user = str(principal.get("arn") or arn)
     return CallerIdentity(
         arn=arn,
         person=user,
         canonical_arn=user,
         directory="" if _matches_any(user, personal_identities) else "IAM",
+        principal_id=str(principal.get("principalId") or ""),
     )
 
 

@@ -23,10 +23,13 @@ from driftwarden.remediation.approval.documents import (
 from driftwarden.remediation.approval.notification_fields import (
     MAX_NAME_LENGTH,
     MAX_TEXT_LENGTH,
+    build_decision_inputs,
     build_refused_entry,
+    build_remaining_entry,
     build_removal_entry,
     build_resource_entry,
     build_result_entry,
+    build_warning_entries,
     count_omitted,
     format_count,
     truncate_optional,
@@ -95,11 +98,16 @@ def build_reminder_notification(
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
     """Build the notification of a run's outcome, truncated to the SNS size limit."""
+    verification = outcome.verification
+    remaining = verification.still_drifted if verification else []
+    summary = _SUBJECTS[outcome.ending]
+    if remaining:
+        summary += f", {len(remaining):,} still drifted ({remaining[0].severity.upper()})"
     return _build_largest_fitting(
         lambda limit: _build_stack_notification(
-            _build_outcome_payload(outcome, links, limit), render_outcome_text, _SUBJECTS[outcome.ending]
+            _build_outcome_payload(outcome, links, limit), render_outcome_text, summary
         ),
-        max(len(outcome.results), len(outcome.verification.resources) if outcome.verification else 0),
+        max(len(outcome.results), len(verification.resources) if verification else 0, len(remaining)),
     )
 
 
@@ -146,7 +154,7 @@ def _build_request_notification(
     approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, kind: str, subject_suffix: str
 ) -> Alert:
     summary = f"{format_count(_count_affected_resources(plan.plan), 'resource')} {subject_suffix}"
-    warnings = _collect_warnings(plan.plan)
+    warnings = build_warning_entries(plan.plan)
 
     def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
         payload = _build_request_payload(
@@ -220,7 +228,8 @@ def _build_request_payload(
     warning_limit: int,
 ) -> dict[str, Any]:
     content = plan.plan
-    ordered = sorted(content.resources, key=lambda entry: not entry.warnings)
+    risky = {risk.logical_id for risk in content.risks}
+    ordered = sorted(content.resources, key=lambda entry: (entry.logical_id not in risky, not entry.warnings))
     return {
         "schemaVersion": SCHEMA_VERSION,
         "planId": plan.plan_id,
@@ -253,7 +262,7 @@ def _build_request_payload(
             "approvals": links.approvals,
             "stateMachine": links.decide,
             "console": build_state_machine_url(links.decide),
-            **_build_example_inputs(plan),
+            **build_decision_inputs(plan),
         },
         "plan": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(approval.execution),
@@ -262,38 +271,6 @@ def _build_request_payload(
 
 def _count_affected_resources(content: PlanContent) -> int:
     return len(get_revertible_paths(content).keys() | get_removable_paths(content).keys())
-
-
-def _collect_warnings(content: PlanContent) -> list[dict[str, str]]:
-    revert_warnings = [(entry.logical_id, text) for entry in content.resources for text in entry.warnings]
-    removal_warnings = [
-        (entry.logical_id, f"if {item.path} is removed: {text}")
-        for entry in content.removals
-        for item in entry.items
-        for text in item.warnings
-    ]
-    return [
-        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, MAX_TEXT_LENGTH)}
-        for name, text in revert_warnings + removal_warnings
-    ]
-
-
-def _build_example_inputs(plan: PlanDocument) -> dict[str, Any]:
-    """Build `decide` inputs for approvers to paste. Only `approveRemovals` removes undeclared values."""
-    content, removable_ids = plan.plan, sorted(get_removable_paths(plan.plan))
-    approve_input: dict[str, Any] = {"planId": plan.plan_id, "decision": "approve", "reason": "..."}
-    example_ids = [entry.logical_id for entry in content.resources[:1]]
-    revert_inputs = (
-        {"approve": approve_input, "approveSome": {**approve_input, "resources": example_ids}}
-        if example_ids
-        else {}
-    )
-    removal_inputs = (
-        {"approveRemovals": {**approve_input, "resources": example_ids, "removals": removable_ids[:1]}}
-        if removable_ids
-        else {}
-    )
-    return {**revert_inputs, **removal_inputs, "reject": {**approve_input, "decision": "reject"}}
 
 
 def _count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
@@ -308,8 +285,9 @@ def _count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
     """Return the link and input for a new request, or None if a retry does not apply."""
     has_changed = any(result.status is RevertStatus.CHANGED for result in outcome.results)
+    has_drift = outcome.verification and outcome.verification.still_drifted
     if not links.revert or not (
-        has_changed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+        has_changed or has_drift or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
     ):
         return None
     execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "..."}
@@ -318,8 +296,11 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
 
 def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
     decision, verification = outcome.decision, outcome.verification
-    results = sorted(outcome.results, key=lambda entry: (entry.status == "reverted", entry.logical_id))
+    results = sorted(
+        outcome.results, key=lambda entry: (entry.status == "reverted", not entry.reason, entry.logical_id)
+    )
     verified = verification.resources if verification else []
+    remaining = verification.still_drifted if verification else []
     unverified = [entry for entry in verified if entry.proof != "inSync"]
     return {
         "schemaVersion": SCHEMA_VERSION,
@@ -353,7 +334,11 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
             }
             for entry in unverified[:limit]
         ],
-        "omitted": count_omitted(limit, results=len(results), unproved=len(unverified)),
+        "stillDrifted": [build_remaining_entry(entry) for entry in remaining[:limit]],
+        "notCompared": len(verification.not_compared) if verification else 0,
+        "omitted": count_omitted(
+            limit, results=len(results), unproved=len(unverified), stillDrifted=len(remaining)
+        ),
         "error": None if outcome.error is None else shorten(outcome.error, 2 * MAX_TEXT_LENGTH),
         "outcome": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(outcome.execution),

@@ -8,13 +8,17 @@ from typing import Any, Final
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.approval.documents import ResourceResult
+from driftwarden.remediation.approval.documents import PlanDocument, ResourceResult
+from driftwarden.remediation.approval.selection import ALL, get_removable_paths
 from driftwarden.remediation.plan_models import (
+    PlanContent,
     PlannedChange,
     PlannedResource,
     RefusedResource,
     RemovableResource,
 )
+from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.risks import list_plan_warnings
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600
@@ -71,6 +75,33 @@ def build_result_entry(result: ResourceResult) -> dict[str, Any]:
         "reason": shorten(result.reason, MAX_TEXT_LENGTH),
         "remaining": [_build_change_fields(change) for change in result.remaining[:_MAX_ITEMS]],
     }
+
+
+def build_remaining_entry(drift: RemainingDrift) -> dict[str, str]:
+    """Build the entry for a finding that is still open after a revert."""
+    return {name: shorten(text, MAX_TEXT_LENGTH) for name, text in drift.to_dict().items()}
+
+
+def build_warning_entries(plan: PlanContent) -> list[dict[str, str]]:
+    """Build an entry for each of a plan's warnings, most severe first."""
+    return [
+        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, MAX_TEXT_LENGTH)}
+        for name, text in list_plan_warnings(plan)
+    ]
+
+
+def build_decision_inputs(plan: PlanDocument) -> dict[str, Any]:
+    """Build `decide` inputs to paste. Only `approveAll` and `approveRemovals` remove undeclared values."""
+    approve = {"planId": plan.plan_id, "decision": "approve", "reason": "Reviewed the plan"}
+    example_ids = [entry.logical_id for entry in plan.plan.resources[:1]]
+    inputs: dict[str, Any] = {}
+    if example_ids:
+        inputs["approve"] = approve
+        inputs["approveSome"] = {**approve, "resources": example_ids}
+    if removable_ids := sorted(get_removable_paths(plan.plan)):
+        inputs["approveAll"] = {**approve, "removals": ALL}
+        inputs["approveRemovals"] = {**approve, "resources": example_ids, "removals": removable_ids[:1]}
+    return {**inputs, "reject": {**approve, "decision": "reject"}}
 
 
 def _build_id_fields(

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.truncate import shorten
+from driftwarden.remediation.remaining import RemainingDrift
 
 _MAX_CAUSES: Final = 20
 """A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
@@ -17,9 +18,10 @@ _UNCHANGED_LABELS: Final = {
     "kept": "properties whose recorded value is masked or cannot be resolved",
 }
 _INPUT_LABELS: Final = {
-    "approve": "approve all changes",
+    "approveAll": "approve all reverts and removals",
+    "approve": "approve all reverts, no removals",
     "approveSome": "approve some resources",
-    "approveRemovals": "also remove undeclared values",
+    "approveRemovals": "approve some reverts and removals",
     "reject": "reject it",
 }
 _STATUS_MESSAGES: Final = {
@@ -49,7 +51,7 @@ def render_approval_text(payload: dict[str, Any]) -> str:
 
 def render_outcome_text(payload: dict[str, Any]) -> str:
     """Render an outcome notification's JSON payload as plain text."""
-    parts = (_render_status, _render_results, _render_next_steps)
+    parts = (_render_status, _render_remaining_drift, _render_results, _render_next_steps)
     return "\n".join(line for part in parts for line in part(payload))
 
 
@@ -77,9 +79,11 @@ def render_cause(outcome: dict[str, Any], uri: str) -> str:
         problems.append(outcome["error"])
     shown = [shorten(text, 600) for text in problems[:_MAX_CAUSES]]
     more = [f"and {len(problems) - _MAX_CAUSES:,} more"] if len(problems) > _MAX_CAUSES else []
-    return (
-        f"{'; '.join([*shown, *more]) or 'All approved changes were reverted and verified'}. Details: {uri}"
-    )
+    summary = "; ".join([*shown, *more]) or "All approved changes were reverted and verified"
+    if remaining := (outcome["verification"] or {}).get("stillDrifted"):
+        worst = RemainingDrift.model_validate(remaining[0])
+        summary += f". {len(remaining):,} still drifted, most severe: {worst.description}"
+    return f"{summary}. Details: {uri}"
 
 
 def render_waiting_text(payload: dict[str, Any]) -> str:
@@ -225,6 +229,16 @@ def _render_status(payload: dict[str, Any]) -> Iterator[str]:
     yield f"Ended:    {payload['endedAt']}"
 
 
+def _render_remaining_drift(payload: dict[str, Any]) -> Iterator[str]:
+    if payload["stillDrifted"]:
+        yield from ("", "STILL DRIFTED")
+    for entry in payload["stillDrifted"]:
+        yield f"  {RemainingDrift.model_validate(entry).description}"
+    yield from _render_omitted(payload, "stillDrifted", "the outcome")
+    if payload["notCompared"]:
+        yield from ("", f"The rescan could not fully compare {payload['notCompared']:,} resource(s).")
+
+
 def _render_results(payload: dict[str, Any]) -> Iterator[str]:
     if payload["results"]:
         yield from ("", "WHAT HAPPENED")
@@ -249,6 +263,8 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
             "NEXT STEP",
             "  - Fix the problems above, then request a new revert to create a new plan.",
         )
+    if payload["kind"] == "reverted" and payload["stillDrifted"]:
+        yield from ("", "NEXT STEP", "  - Request another revert to see which remaining drift can be undone.")
     if payload["kind"] == "expired":
         yield from ("", "NEXT STEP", "  - Request the revert again if it is still wanted.")
     if payload["again"]:

@@ -11,6 +11,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.approval.client import PlanRecord
 from driftwarden.remediation.approval.documents import SelectionEntry
 from driftwarden.remediation.plan_models import PlanContent, PlannedChange
+from driftwarden.remediation.risks import list_plan_warnings
 
 
 def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
@@ -30,6 +31,8 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
     yield f"Plan {record.plan.plan_id}"
     yield f"  for {_escape(content.stack)} in {content.region}, account {content.account},"
     yield f"  created {record.plan.planned_at} from {_escape(content.state.key)} ({content.state.etag})"
+    for logical_id, warning in list_plan_warnings(content):
+        yield f"  ! WARNING {_escape(logical_id)}: {_escape(warning)}"
     yield ""
     yield "To revert (live -> recorded):"
     for resource in content.resources:
@@ -81,6 +84,10 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
         for result in record.outcome.results:
             reason = f": {_escape(result.reason)}" if result.reason else ""
             yield f"  {_escape(result.logical_id)}: {result.status.value}{reason}"
+        verification = record.outcome.verification
+        if verification and verification.still_drifted:
+            yield "Still drifted:"
+            yield from (f"  {entry.description}" for entry in verification.still_drifted)
 
 
 def _format_change(change: PlannedChange) -> str:

@@ -127,7 +127,7 @@ def build_decision(
     hidden_count = approval.hidden_warnings if approves_all else 0
     if hidden_count and request.digest != approval.plan_id:
         raise UsageError(
-            f"The notification omitted {hidden_count} warnings of plan {approval.plan_id}. "
+            f"The notification or console omitted {hidden_count} warnings of plan {approval.plan_id}. "
             f"Read them in the plan, "
             f'then approve all of it with "digest": "{approval.plan_id}" in the input, or name the resources.'
         )

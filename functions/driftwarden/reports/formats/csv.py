@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+import re
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -30,7 +31,9 @@ COLUMNS: Final = (
     "scannedAt",
 )
 # Characters that start a spreadsheet formula, including full-width forms (OWASP, "CSV Injection").
-_FORMULA_PREFIXES: Final = frozenset("=+-@\t\r\n\0\uff1d\uff0b\uff0d\uff20")
+_FORMULA_PREFIX: Final = r"[=+\-@\t\r\n\0\uff1d\uff0b\uff0d\uff20]"
+# In locales with a decimal comma, spreadsheets start a new cell at every semicolon, even inside our quotes.
+_FORMULA_START: Final = re.compile(rf'^(?=\s*{_FORMULA_PREFIX})|(?<=;)(?=[\s"]*{_FORMULA_PREFIX})')
 _MAX_CELL_LENGTH: Final = 32_000
 """Excel allows 32,767 characters per cell."""
 
@@ -68,7 +71,7 @@ def _format_value(sides: Any, name: str) -> str:
 
 
 def _escape_cell(text: str) -> str:
-    escaped = escape_controls(text)
+    escaped = escape_controls(_FORMULA_START.sub("'", text))
     if len(escaped) > _MAX_CELL_LENGTH:
         escaped = f"{escaped[:_MAX_CELL_LENGTH]}... ({len(escaped):,} characters)"
-    return f"'{escaped}" if text[:1] in _FORMULA_PREFIXES else escaped
+    return escaped

@@ -16,6 +16,8 @@ SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MAX_RESULTS: Final = 25_000
 """GitHub's limit per run."""
 
+# Braces form placeholders and brackets form links (SARIF 2.1.0, sections 3.11.5 and 3.11.6).
+_MESSAGE_ESCAPES: Final = str.maketrans({"\\": "\\\\", "[": "\\[", "]": "\\]", "{": "{{", "}": "}}"})
 _DEFAULT_RULE_ID: Final = "unjudged"
 _LEVELS: Final[Mapping[SeverityLevel, str]] = {
     SeverityLevel.CRITICAL: "error",
@@ -66,7 +68,7 @@ def _build_rules(rows: Sequence[FindingRow]) -> list[dict[str, Any]]:
     return [
         {
             "id": rule,
-            "shortDescription": {"text": row.reason or "A live value differs from the recorded one"},
+            "shortDescription": _build_message(row.reason or "A live value differs from the recorded one"),
             "defaultConfiguration": {"level": _LEVELS[row.severity]},
             "properties": {
                 "security-severity": _SCORES[row.severity],
@@ -84,7 +86,7 @@ def _build_result(scan: ReportView, row: FindingRow) -> dict[str, Any]:
     return {
         "ruleId": row.rule or _DEFAULT_RULE_ID,
         "level": _LEVELS[row.severity],
-        "message": {"text": shorten(text, 1000)},
+        "message": _build_message(text),
         "locations": [
             {
                 "physicalLocation": {
@@ -121,4 +123,8 @@ def _build_notifications(scan: ReportView) -> Iterator[dict[str, Any]]:
 
 
 def _build_notification(text: str) -> dict[str, Any]:
-    return {"level": "warning", "message": {"text": shorten(text, 1000)}}
+    return {"level": "warning", "message": _build_message(text)}
+
+
+def _build_message(text: str) -> dict[str, str]:
+    return {"text": shorten(text, 1000).translate(_MESSAGE_ESCAPES)}

@@ -229,7 +229,9 @@ LOG_GROUP = ParentType(
         "RetentionInDays": Prop(
             empty=0,
             write=(_RETENTION, _DELETE_RETENTION),
-            warn=RevertWarning("log events older than the retention period are deleted", _expires_sooner),
+            warn=RevertWarning(
+                "log events older than the retention period are deleted", _expires_sooner, loses_data=True
+            ),
         ),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
     },

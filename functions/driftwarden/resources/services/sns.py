@@ -33,7 +33,7 @@ from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
-from driftwarden.resources.spec.warnings import RevertWarning, decreases
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
 _NOT_FOUND: Final = ("NotFound", "NotFoundException")
 
@@ -290,7 +290,12 @@ TOPIC = ParentType(
     batches=(build_tag_batch("ListTagsForResource", "{id}"),),
     children=_TOPIC_CHILDREN,
     properties={
-        "ArchivePolicy": Prop(non_empty(json_document), write=_TOPIC_ATTRIBUTES, unset={}),
+        "ArchivePolicy": Prop(
+            non_empty(json_document),
+            write=_TOPIC_ATTRIBUTES,
+            unset={},
+            warn=RevertWarning("all archived messages are deleted", becomes_empty, loses_data=True),
+        ),
         "ContentBasedDeduplication": Prop(flag, write=_TOPIC_ATTRIBUTES, unset=False),
         "DataProtectionPolicy": Prop(
             non_empty(json_document),

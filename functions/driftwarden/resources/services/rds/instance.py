@@ -179,7 +179,9 @@ DB_INSTANCE = ResourceType(
             response_path="OptionGroupMemberships.0.OptionGroupName",
             write=_MODIFY_IMMEDIATELY,
             refuse=modify.UNSET_REFUSAL,
-            warn="options missing from the option group are removed with their data",
+            warn=RevertWarning(
+                "options missing from the option group are removed with their data", loses_data=True
+            ),
         ),
         "PerformanceInsightsKMSKeyId": Prop(),
         "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),

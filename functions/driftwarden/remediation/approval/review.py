@@ -1,0 +1,70 @@
+"""The plan summary that a waiting execution shows in the Step Functions console."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from driftwarden.remediation.approval.console_links import build_state_machine_url
+from driftwarden.remediation.approval.documents import PlanDocument
+from driftwarden.remediation.approval.notification import NotificationLinks
+from driftwarden.remediation.approval.notification_fields import (
+    build_decision_inputs,
+    build_refused_entry,
+    build_removal_entry,
+    build_resource_entry,
+    build_warning_entries,
+)
+
+MAX_LIST_BYTES: Final = 100_000
+"""A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
+
+
+def build_review(plan: PlanDocument, links: NotificationLinks) -> dict[str, Any]:
+    """Summarize a redacted plan within the Step Functions payload limit.
+
+    Returns:
+        The `warnings`, `resources`, `removals` and `refused` entries that fit, in that order of priority;
+        `omitted`, the number left out of each list; and the inputs for the `decide` state machine.
+    """
+    content = plan.plan
+    lists, omitted = _truncate_lists(
+        {
+            "warnings": build_warning_entries(content),
+            "resources": map(build_resource_entry, content.resources),
+            "removals": map(build_removal_entry, content.removals),
+            "refused": map(build_refused_entry, content.refused),
+        }
+    )
+    instructions = (
+        "Open decideConsole, choose Start execution, and paste one of the decisions with your own reason."
+    )
+    if omitted:
+        instructions += " This summary is incomplete: read fullPlan first."
+    if "warnings" in omitted:
+        instructions += ' To approve the whole plan, add "digest" with the plan id to the input.'
+    return {
+        **lists,
+        "omitted": omitted,
+        "instructions": instructions,
+        "requiredApprovals": links.approvals,
+        "decisions": build_decision_inputs(plan),
+        "decideConsole": build_state_machine_url(links.decide),
+        "fullPlan": links.document.console_url,
+    }
+
+
+def _truncate_lists(lists: Mapping[str, Iterable[Any]]) -> tuple[dict[str, list[Any]], dict[str, int]]:
+    kept: dict[str, list[Any]] = {name: [] for name in lists}
+    omitted: dict[str, int] = {}
+    size = 0
+    for name, entries in lists.items():
+        for entry in entries:
+            # ASCII escapes are the longest encoding that the Lambda runtime may use.
+            size += len(json.dumps(entry)) + len(", ")
+            if size <= MAX_LIST_BYTES:
+                kept[name].append(entry)
+            else:
+                omitted[name] = omitted.get(name, 0) + 1
+    return kept, omitted
