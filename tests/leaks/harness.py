@@ -135,7 +135,7 @@ class LeakHarness:
             return
         run = f"{RUN}:{planned['name']}"
         self.states.enter(request_execution, "Open", plan=planned)
-        plan_fields = {name: planned[name] for name in ("planId", "number", "requestedBy")}
+        plan_fields = {name: planned[name] for name in ("planId", "number", "requestedBy", "review")}
         parent_fields = {
             "request": request_execution,
             "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request_execution,

@@ -1,4 +1,4 @@
-"""Select the extra resources that a partial scan reads to learn which values are secret.
+"""Read resources outside a partial scan to learn which values are secret.
 
 A NoEcho value or a manually added password exists only in AWS. A copy of it in a selected resource can be
 masked only if the resource that identifies it as a secret is read too.
@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState, StackReport, StackState
+from driftwarden.core.model import ResourceState, StackReport
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.scan.jobs import scan_resources
+from driftwarden.scan.resource import ResourceScanner
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.references import may_contain_secrets
@@ -19,24 +21,28 @@ MAX_EXTRA_READS: Final = 500
 """CloudFormation's limit of resources per stack. Larger stacks may not be readable in one invocation."""
 
 
-def list_recorded_sources(state: StackState, only: ResourceSelector) -> list[str]:
-    """Return the logical ids of unselected resources whose state has a mask, reference or credential."""
-    return [
-        name for name, record in state.records.items() if not only.includes(name) and _has_secrets(record)
-    ]
+def read_recorded_sources(scanner: ResourceScanner, only: ResourceSelector) -> None:
+    """Register the live secrets of unselected resources whose state has a mask, reference or credential."""
+    _read(scanner, list(filter(_has_secrets, _list_unselected(scanner, only))))
 
 
-def list_other_sources(state: StackState, only: ResourceSelector, report: StackReport) -> list[str]:
-    """Return the logical ids of the other unselected resources, if the report has text that could leak."""
-    if not only or not _has_free_text(report):
-        return []
-    others = [
-        record
-        for name, record in state.records.items()
-        if not only.includes(name) and not _has_secrets(record)
-    ]
-    others.sort(key=lambda record: "Environment" not in record.baseline)
-    return [record.logical_id for record in others[:MAX_EXTRA_READS]]
+def read_other_sources(scanner: ResourceScanner, only: ResourceSelector, report: StackReport) -> None:
+    """Register the live secrets of the other unselected resources, if `report` could contain one."""
+    if only and _has_free_text(report):
+        others = [record for record in _list_unselected(scanner, only) if not _has_secrets(record)]
+        others.sort(key=lambda record: "Environment" not in record.baseline)
+        _read(scanner, others[:MAX_EXTRA_READS])
+
+
+def _list_unselected(scanner: ResourceScanner, only: ResourceSelector) -> list[ResourceState]:
+    return [record for name, record in scanner.state.records.items() if not only.includes(name)]
+
+
+def _read(scanner: ResourceScanner, records: list[ResourceState]) -> None:
+    """Scan the resources for the effect on the redactor, and discard their findings."""
+    if records:
+        selector = ResourceSelector(paths={record.logical_id: () for record in records})
+        scan_resources([scanner], ResourceScanner.detect_drift, None, selector)
 
 
 def _has_secrets(record: ResourceState) -> bool:

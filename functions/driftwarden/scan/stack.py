@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from functools import partial
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
@@ -23,23 +21,17 @@ from driftwarden.core.model import (
     UnreadableRow,
 )
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.resources.skipped import is_skipped, should_read
+from driftwarden.resources.skipped import is_skipped
+from driftwarden.scan.jobs import ProgressCallback, scan_resources, select_resources
 from driftwarden.scan.ownership import add_ownership_notes
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.batch import plan_batch_requests
-from driftwarden.scan.read.context import ReadAccess, ReadContext
-from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
+from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.read.scheduler import ReadJob, ReadScheduler
+from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, UndeclaredMode
+from driftwarden.scan.secret_sources import read_other_sources, read_recorded_sources
 from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
 
-T = TypeVar("T")
-
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
-
-ProgressCallback: TypeAlias = Callable[[int, int], None]
-"""Called with (finished, total) after each resource."""
 
 SnapshotComparer: TypeAlias = Callable[[ResourceScanner, Sequence[ResourceScanResult]], Sequence[Finding]]
 """Returns a stack's findings, extended with changes since the previous snapshot."""
@@ -102,14 +94,16 @@ def scan_stacks(
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings, rate_limiter)
     if compare_snapshot is None:
-        found: Sequence[Sequence[Finding]] = _scan_resources(
+        found: Sequence[Sequence[Finding]] = scan_resources(
             scanners, ResourceScanner.detect_drift, progress, settings.only
         )
     else:
-        results = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+        results = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
         _collect_secrets(states, resolver)
         found = [_apply_snapshot(compare_snapshot, *pair) for pair in zip(scanners, results, strict=True)]
-    return _redact_reports(_build_reports(states, found, settings, clients), states, resolver)
+    return _redact_reports(
+        _build_reports(states, found, settings, clients), scanners, resolver, settings.only
+    )
 
 
 def _apply_snapshot(
@@ -142,11 +136,11 @@ def scan_with_details(
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings)
-    found = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+    found = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
     classified = _build_reports(
         states, [[result.finding for result in stack] for stack in found], settings, clients
     )
-    reports = _redact_reports(classified, states, resolver)
+    reports = _redact_reports(classified, scanners, resolver, settings.only)
     return [
         StackScanDetails(
             scanner=scanner, results=_attach_classified_findings(stack, classified_report), report=report
@@ -161,12 +155,9 @@ def scan_single_resource(
     state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
 ) -> StackReport:
     """Return a redacted report on one resource, classified as in a full scan."""
-    resolver = LiveResolver(clients, redactor)
-    finding = create_resource_scanner(state, clients, resolver, RateLimiter(), settings).detect_drift(record)
-    (report,) = _build_reports([replace(state, unreadable=())], [[finding]], settings, clients)
-    selected = tuple(candidate for candidate in report.findings if candidate.logical_id == record.logical_id)
-    (redacted,) = _redact_reports([replace(report, findings=selected, warnings=())], [state], resolver)
-    return redacted
+    settings = replace(settings, only=ResourceSelector(paths={record.logical_id: ()}))
+    (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor)
+    return replace(report, warnings=())
 
 
 def build_unscanned_report(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
@@ -179,7 +170,7 @@ def build_unscanned_report(state: StackState, settings: ScanSettings, reason: st
             cause=NotComparedCause.READ_FAILED,
             reason=reason,
         )
-        for record in _select_resources(state, settings.only)
+        for record in select_resources(state, settings.only)
     ]
     (report,) = _build_reports([state], [findings], settings)
     return report
@@ -190,50 +181,6 @@ def _attach_classified_findings(
 ) -> tuple[ResourceScanResult, ...]:
     findings = {finding.logical_id: finding for finding in classified.findings}
     return tuple(replace(result, finding=findings[result.record.logical_id]) for result in stack)
-
-
-def _scan_resources(
-    scanners: Sequence[ResourceScanner],
-    scan_one: Callable[[ResourceScanner, ResourceState, PrefetchedResponses], T],
-    progress: ProgressCallback | None,
-    only: ResourceSelector,
-) -> list[list[T]]:
-    """Run `scan_one` concurrently on the selected resources; group the results by scanner."""
-    contexts: list[tuple[ReadContext, PrefetchedResponses]] = []
-    owners: list[int] = []
-    for number, scanner in enumerate(scanners):
-        for record in _select_resources(scanner.state, only):
-            contexts.append((create_read_context(record, scanner.access, scanner.state.records), {}))
-            owners.append(number)
-    batches = _create_batch_jobs(contexts)
-    jobs = [
-        ReadJob(
-            service=context.spec.service,
-            region=context.region,
-            calls=len(context.spec.calls) + len(context.spec.extra_read_calls),
-            run=partial(scan_one, scanners[number], context.record, prefetched),
-            depends_on=tuple(batches[id(prefetched)]),
-        )
-        for number, (context, prefetched) in zip(owners, contexts, strict=True)
-    ]
-    scheduler = scanners[0].access.scheduler if scanners else ReadScheduler()
-    found = scheduler.run_all(jobs, on_progress=(lambda n: progress(n, len(jobs))) if progress else None)
-    by_scanner: list[list[T]] = [[] for _ in scanners]
-    for number, result in zip(owners, found, strict=True):
-        by_scanner[number].append(result)
-    return by_scanner
-
-
-def _create_batch_jobs(
-    contexts: Iterable[tuple[ReadContext, PrefetchedResponses]],
-) -> Mapping[int, Sequence[ReadJob[None]]]:
-    """Create the batch jobs, keyed by the `id()` of each cache that they fill."""
-    found: dict[int, list[ReadJob[None]]] = defaultdict(list)
-    for request in plan_batch_requests(contexts):
-        job = ReadJob(service=request.service, region=request.access.region, calls=1, run=request.run)
-        for prefetched in request.caches:
-            found[id(prefetched)].append(job)
-    return found
 
 
 def _build_reports(
@@ -264,9 +211,14 @@ def _build_reports(
 
 
 def _redact_reports(
-    reports: Iterable[StackReport], states: Iterable[StackState], resolver: LiveResolver
+    reports: Sequence[StackReport],
+    scanners: Sequence[ResourceScanner],
+    resolver: LiveResolver,
+    only: ResourceSelector,
 ) -> list[StackReport]:
-    _collect_secrets(states, resolver)
+    for scanner, report in zip(scanners, reports, strict=True):
+        resolver.register_stack_secrets(scanner.state)
+        read_other_sources(scanner, only, report)
     return [resolver.redactor.redact_report(report) for report in reports]
 
 
@@ -282,11 +234,15 @@ def _create_scanners(
     settings: ScanSettings,
     rate_limiter: RateLimiter | None = None,
 ) -> list[ResourceScanner]:
+    """Create a scanner per stack. For a partial scan, also collect the unselected resources' secrets."""
     rate_limiter, scheduler = rate_limiter or RateLimiter(), ReadScheduler()
-    return [
+    scanners = [
         create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
         for state in states
     ]
+    for scanner in scanners:
+        read_recorded_sources(scanner, settings.only)
+    return scanners
 
 
 def create_resource_scanner(
@@ -322,10 +278,6 @@ def filter_finding(finding: Finding, state: StackState, settings: ScanSettings) 
     report = StackReport(ref=state.ref, findings=(finding,))
     (classified,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
     return settings.only.filter_finding(classified.findings[0])
-
-
-def _select_resources(state: StackState, only: ResourceSelector) -> Iterable[ResourceState]:
-    return (r for r in state.records.values() if should_read(r.resource_type) and only.includes(r.logical_id))
 
 
 def _build_static_findings(state: StackState) -> Iterable[Finding]:

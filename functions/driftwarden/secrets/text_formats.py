@@ -15,9 +15,9 @@ from driftwarden.secrets.names import is_assigned_secret
 
 _NAME: Final = r"(?P<name>[A-Za-z_][\w.\-]{0,79}+)"
 _QUOTE: Final = r"""\\{0,7}["']"""
-_QUOTED_VALUE: Final = r"""\\{0,7}(?P<quote>["'])(?P<value>(?:(?!\\{0,7}(?P=quote)).){1,4096}+)"""
+_QUOTED_VALUE: Final = r"""\\{0,7}(?P<quote>["'])(?P<value>(?>(?:(?!\\{0,7}(?P=quote)).){1,4096}))"""
 _XML_CONTENT: Final = (
-    r"\s*+(?P<cdata><!\[CDATA\[)?(?P<value>(?(cdata)(?s:(?!\]\]>|<!\[CDATA).)++|[^<]++(?=</)))"
+    r"\s*+(?P<cdata><!\[CDATA\[)?(?P<value>(?(cdata)(?s:(?!\]\]>|<!\[CDATA).)+|[^<]++(?=</)))"
 )
 _TOKEN: Final = r"(?P<value>(?=[A-Za-z_\-]{0,256}+[0-9])[\w%=+\-]{20,512}+)"  # noqa: S105 - a pattern
 
@@ -45,7 +45,7 @@ _TEXT_PATTERNS: Final = {
     ),
     ";": (
         # ODBC and ADO.NET passwords may contain spaces, and semicolons within braces.
-        r"(?i:;\s?(?:pwd|password))=(?P<value>\{(?!\{)(?:[^}]|\}\}){1,512}+\}|[^;\"'\\\n{$*][^;\"'\\\n]{0,512})",
+        r"(?i:;\s?(?:pwd|password))=(?P<value>\{(?!\{)(?:[^}]|\}\}){1,512}\}|[^;\"'\\\n{$*][^;\"'\\\n]{0,512})",
     ),
     "<": (
         rf"<(?:\w{{1,32}}:)?{_NAME}(?:\s[^<>]{{0,512}}+)?(?<!/)>{_XML_CONTENT}",
@@ -71,7 +71,7 @@ _COMPILED_PATTERNS: Final = {
 }
 
 _YAML_KEY: Final = rf"^(?P<indent> {{0,64}}+)(?:- )?[\"']?{_NAME}[\"']?:"
-_YAML_BLOCK: Final = r"(?P=indent) ++(?P<value>[^\n]++(?:\n++(?P=indent) [^\n]*+)*+)"
+_YAML_BLOCK: Final = r"(?P=indent) ++(?P<value>[^\n]++(?:\n++(?P=indent) [^\n]*+)*)"
 _YAML_PATTERNS: Final = (
     # Block scalars, anchored values, scalars on the next line, name-value pairs and flow mappings.
     re.compile(rf"(?m)(?={_YAML_KEY} ++[|>][\d+\-]{{0,2}}[ \r]*+\n{_YAML_BLOCK})"),

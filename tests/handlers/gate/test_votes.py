@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -83,6 +84,28 @@ def test_approvals_of_different_changes_do_not_add_up(quorum_gate: Any) -> None:
     with pytest.raises(UsageError, match="chose other changes"):
         quorum_gate.decide(quorum_gate.open, by="d-3")
     assert quorum_gate.decide(quorum_gate.open, by="d-4", resources=["Orders"])["missing"] == 0
+
+
+def test_concurrent_approvals_of_different_changes_do_not_add_up(
+    quorum_gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    real = AuditStore.put_vote
+
+    def vote(self: AuditStore, decision: Decision) -> None:
+        monkeypatch.setattr(AuditStore, "put_vote", real)
+        quorum_gate.decide(quorum_gate.open, by="d-2", resources=["Returns"])
+        real(self, decision)
+
+    monkeypatch.setattr(AuditStore, "put_vote", vote)
+    assert quorum_gate.decide(quorum_gate.open, resources=["Orders"])["missing"] == 1
+    assert quorum_gate.decide(quorum_gate.open, by="d-3", resources=["Orders"])["missing"] == 0
+    assert quorum_gate.execute(quorum_gate.open) == {"results": {"reverted": 1}}
+
+
+def test_vote_whose_execution_predates_the_run_does_not_count(quorum_gate: Any) -> None:
+    quorum_gate.decide(quorum_gate.open)
+    quorum_gate.states.executions[f"{DECIDE}:d-1"]["startDate"] -= timedelta(seconds=1)
+    assert quorum_gate.decide(quorum_gate.open, by="d-2")["missing"] == 1
 
 
 def test_single_rejection_ends_run(quorum_gate: Any) -> None:

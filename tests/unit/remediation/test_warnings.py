@@ -7,7 +7,9 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.preconditions import list_data_losses
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.spec.warnings import RevertWarning, always
 
@@ -117,3 +119,19 @@ def test_harmless_change_has_no_warning(prop: str, recorded: Any, live: Any) -> 
 )
 def test_risky_change_has_a_warning(prop: str, recorded: Any, live: Any) -> None:
     assert warns(prop, recorded, live)
+
+
+@pytest.mark.parametrize(
+    ("type_name", "path"),
+    [
+        ("AWS::Logs::LogGroup", "RetentionInDays"),
+        ("AWS::RDS::DBInstance", "OptionGroupName"),
+        ("AWS::SNS::Topic", "ArchivePolicy"),
+    ],
+)
+def test_destructive_update_counts_as_data_loss(type_name: str, path: str) -> None:
+    record = ResourceState(logical_id="R", resource_type=type_name, physical_id="r", properties={})
+    desired = DesiredProperties(
+        values={} if path == "ArchivePolicy" else {path: 1}, drifted=frozenset({path})
+    )
+    assert list_data_losses(record, desired, {path: 30})

@@ -16,7 +16,8 @@ from driftwarden.cli.commands.session import (
 )
 from driftwarden.cli.concurrency import chain_concurrently
 from driftwarden.core.model import StackRef, StackReport, StackState
-from driftwarden.scan.stack import ProgressCallback, ScanSettings, scan_stacks
+from driftwarden.scan.jobs import ProgressCallback
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.state.deploy_race import rescan_if_deployed
 
 RESOURCES_PER_BATCH: Final = 2_000

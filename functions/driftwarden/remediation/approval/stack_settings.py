@@ -16,7 +16,7 @@ from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
 from driftwarden.remediation.update import RevertTimeouts
 from driftwarden.scan.resource import UndeclaredMode
-from driftwarden.scan.stack import ScanSettings, scan_with_details
+from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.keys import DEFAULT_PREFIX
@@ -50,7 +50,11 @@ class RevertibleStack:
     timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
     def create_plan(self) -> PlanContent:
-        """Scan the stack and plan a revert of its current drift.
+        """Scan the stack and plan a revert of its current drift. Raises the errors of `scan`."""
+        return plan_stack(self.scan())
+
+    def scan(self) -> StackScanDetails:
+        """Scan the stack with the deployed scanner's settings.
 
         Raises:
             StateError: The stack's state could not be loaded.
@@ -62,7 +66,7 @@ class RevertibleStack:
         (scan_result,) = scan_with_details(
             [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
         )
-        return plan_stack(scan_result)
+        return scan_result
 
     def list_drifted_nested_stacks(self) -> list[str]:
         """Return the names of the nested stacks that have drifted or could not be compared."""

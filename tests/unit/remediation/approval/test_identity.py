@@ -202,3 +202,17 @@ def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:
 def test_identity_without_arn_raises() -> None:
     with pytest.raises(IdentityUnknown):
         parse_identity({"type": "Unknown"})
+
+
+@pytest.mark.parametrize("kind", ["user", "federated", "identity center"])
+def test_renamed_user_is_the_same_person(kind: str) -> None:
+    def make(name: str, unique_id: str) -> dict[str, Any]:
+        if kind == "identity center":
+            return {**make_sso_session("Ops_1", name), "onBehalfOf": {"userId": unique_id}}
+        user = {**make_user(name), "principalId": unique_id}
+        federated = {**make_federated_user("session", by=name), "sessionContext": {"sessionIssuer": user}}
+        return user if kind == "user" else federated
+
+    check(DEFAULT_POLICY, make("ann", "1"), make("bob", "2"))
+    with pytest.raises(NotAllowed, match="may be the same person"):
+        check(DEFAULT_POLICY, make("ann", "1"), make("bob", "1"))

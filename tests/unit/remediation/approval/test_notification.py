@@ -62,7 +62,7 @@ class TestApprovalNotification:
             "Orders (AWS::SQS::Queue, https://sqs/orders)",
             "VisibilityTimeout: 120 -> 30",
             "Events (AWS::SNS::Topic), deleted: the resource was deleted",
-            json.dumps({"planId": plan.plan_id, "decision": "approve", "reason": "..."}),
+            json.dumps({"planId": plan.plan_id, "decision": "approve", "reason": "Reviewed the plan"}),
             f"#/statemachines/view/{links.decide}",
             "s3://reports/plans/Shop/p.json",
         ):

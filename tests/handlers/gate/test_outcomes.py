@@ -1,0 +1,77 @@
+"""What approvers see before and after a revert."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import UsageError
+from driftwarden.remediation import revert_worker
+from driftwarden.remediation.approval import review
+from driftwarden.remediation.writes import apply_update
+
+
+def add_public_policy(gate: Any) -> None:
+    policy = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
+    gate.world.sqs.set_queue_attributes(
+        QueueUrl=gate.queues["Returns"], Attributes={"Policy": json.dumps(policy)}
+    )
+
+
+def run_revert(gate: Any, decision: str) -> tuple[str, dict[str, Any]]:
+    """Paste one of the offered decisions. Return the subject and body of the outcome notification."""
+    gate.drift("Orders")
+    plan = gate.plan()
+    gate.request_approval(plan)
+    gate.decide(plan, **plan["review"]["decisions"][decision])
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    (outcome,) = (alert for alert in gate.world.alerts() if "stillDrifted" in alert["Message"])
+    return outcome["Subject"], json.loads(outcome["Message"])
+
+
+def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
+    add_public_policy(gate)
+    subject, outcome = run_revert(gate, "approve")
+    assert subject.endswith("reverted, 1 still drifted (CRITICAL)")
+    assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
+        ("Returns", "critical")
+    ]
+
+
+def test_one_input_approves_all_reverts_and_removals(gate: Any) -> None:
+    add_public_policy(gate)
+    _, outcome = run_revert(gate, "approveAll")
+    assert (outcome["kind"], outcome["stillDrifted"], len(outcome["results"])) == ("reverted", [], 2)
+
+
+def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def write_with_side_effect(update: Any) -> None:
+        apply_update(update)
+        gate.world.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"DelaySeconds": "9"})
+
+    monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effect)
+    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    _, outcome = run_revert(gate, "approve")
+    assert "outside the plan: DelaySeconds" in outcome["results"][0]["reason"]
+
+
+def test_truncated_review_keeps_risks_first_and_requires_the_digest(
+    gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(review, "MAX_LIST_BYTES", 200)
+    gate.record(MessageRetentionPeriod=60)
+    plan = gate.plan()
+    (warning,) = plan["review"]["warnings"]
+    assert warning["warning"].startswith("[HIGH]")
+    assert plan["review"]["omitted"] == {"warnings": 3, "resources": 2}
+    gate.request_approval(plan)
+    with pytest.raises(UsageError, match="omitted 3 warnings"):
+        gate.decide(plan, resources=["Orders"], removals="all")
+    assert (
+        gate.decide(plan, by="d-2", resources=["Orders"], removals="all", digest=plan["planId"])["resources"]
+        == 1
+    )
