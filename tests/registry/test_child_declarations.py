@@ -16,6 +16,7 @@ from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.types import Call, Write
 from tests.registry.service_models import find_shape, get_operation_model, load_paginators
 
 PARENTS = [spec for spec in list_types() if isinstance(spec, ParentType)]
@@ -28,7 +29,8 @@ def test_requests_match_the_service_model(parent: ParentType) -> None:
     get_model = partial(get_operation_model, parent.service)
     for collection in parent.children:
         assert get_model(collection.created_by)
-        for request in (*collection.calls, *collection.writes):
+        requests: list[Call | Write] = [*collection.calls, *collection.writes]
+        for request in requests:
             if isinstance(request.params, Mapping):
                 assert all(
                     find_shape(get_model(request.operation).input_shape, name) for name in request.params

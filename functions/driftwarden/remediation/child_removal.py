@@ -66,7 +66,12 @@ def plan_child_removal(addition: Addition, redacted: Change) -> PlannedRemoval:
     elif not (refusal := removal.refuse(addition.child) if removal.refuse else ""):
         condition = ", if nothing is attached to it by then" if removal.has_dependents else ""
         how = " and ".join(write.operation for write in removal.writes) + condition
-        return PlannedRemoval.from_change(redacted, path, how=how, cannot="", warnings=(removal.warning,))
+        accepted = (
+            () if redacted.state is ABSENT else ("it was accepted earlier; it is removed, not restored",)
+        )
+        return PlannedRemoval.from_change(
+            redacted, path, how=how, cannot="", warnings=(removal.warning, *accepted)
+        )
     return PlannedRemoval.from_change(redacted, path, how="", cannot=refusal, warnings=())
 
 

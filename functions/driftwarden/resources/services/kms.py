@@ -72,7 +72,7 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
     instead grant to a role session, limited to an `aws:` encryption context (KMS Developer Guide, "Examining
     grants"). A retiring principal proves nothing, because the caller can name any.
     """
-    grantee = grant.get("GranteePrincipal") or grant.get("GranteeServicePrincipal", "")
+    grantee: str = grant.get("GranteePrincipal") or grant.get("GranteeServicePrincipal", "")
     if ":" not in grantee:
         return grantee == "AWS Internal" or grantee.endswith(
             (".amazonaws.com", ".amazonaws.com.cn", ".aws.internal")

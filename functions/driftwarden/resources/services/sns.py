@@ -154,6 +154,7 @@ _DEFAULT_POLICY_ACTIONS: Final = (
     "ListSubscriptionsByTopic",
     "Publish",
 )
+_PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
 _CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
 
 
@@ -351,8 +352,6 @@ TOPIC_POLICY = ResourceType(
     },
     writes=(_POLICY,),
 )
-
-_PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
 
 
 def _get_confirmed_arn(context: ResourceRead) -> object:
