@@ -30,7 +30,9 @@ from driftwarden.remediation.approval.notification import (
     build_rejected_invocation_notification,
 )
 from driftwarden.remediation.approval.stack_settings import RevertibleStack, StackRevertSettings
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.resource import UndeclaredMode
+from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.state.keys import DEFAULT_PREFIX
 from runtime.function import (
     FunctionEnvironment,
@@ -244,7 +246,11 @@ class GateEnvironment(FunctionEnvironment):
             writer_arn=self.writer_arn,
             extra_actions=overrides.extra_actions,
         )
-        return RevertibleStack(ref=ref, settings=settings, redactor=redactor)
+        bucket = ReportBucket(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
+        snapshots = SnapshotReader(bucket=bucket, warn=logger.warning)
+        return RevertibleStack(
+            compare_snapshot=snapshots.compare, ref=ref, settings=settings, redactor=redactor
+        )
 
 
 StepHandler: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]

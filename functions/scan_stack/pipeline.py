@@ -66,7 +66,13 @@ def run_scan(
     if isinstance(selector, SkippedScan):
         return selector
     rules, rule_problem = loading_rules.result()
-    settings = ScanSettings(undeclared=event.undeclared, ignore=rules, only=selector)
+    settings = ScanSettings(
+        undeclared=event.undeclared,
+        strict=True,
+        compare_snapshot=snapshots.compare,
+        ignore=rules,
+        only=selector,
+    )
     clients = create_resource_clients(event, state.records.values(), state_clients)
     if needs_sharding(event, state):
         return ShardPlan(event=event, state=state, settings=settings, store=store, clients=clients)
@@ -74,9 +80,7 @@ def run_scan(
         settings = replace(settings, only=select_shard_resources(event.shard, state))
 
     def scan_state(state: StackState) -> StackReport:
-        (report,) = scan_stacks(
-            [state], clients, settings=settings, redactor=redactor, compare_snapshot=snapshots.compare
-        )
+        (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor)
         return snapshots.add_warning(report)
 
     report = scan_state(state)

@@ -24,7 +24,7 @@ from driftwarden.reports.history import store as life_store
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots import SnapshotStore
-from driftwarden.scan.stack import scan_stacks
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import ACCOUNT, Emulator
@@ -100,7 +100,9 @@ def test_overhead_of_a_scan_without_alerts(
             clients, redactor = meters[-1].clients, Redactor()
             bucket = ReportBucket(clients, "reports")
             snapshots = SnapshotStore(clients, bucket, None)
-            (report,) = scan_stacks([state], clients, redactor=redactor, compare_snapshot=snapshots.compare)
+            (report,) = scan_stacks(
+                [state], clients, redactor=redactor, settings=ScanSettings(compare_snapshot=snapshots.compare)
+            )
             now = datetime.now(UTC) + later
             document = build_scan_report(
                 report,

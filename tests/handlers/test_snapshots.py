@@ -139,7 +139,7 @@ def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
         {
             "logicalId": "Worker",
             "type": TYPE,
-            "paths": [{"path": "CodeSha256", "since": before["since"]}],
+            "paths": [{"path": "CodeSha256", "since": before["capturedAt"]}],
         }
     ]
     (severity,) = report["report"]["severities"]
@@ -209,9 +209,10 @@ def test_change_persists_until_restored_then_resolves_once(world: Any, shop: Sho
     assert alert["MessageAttributes"]["change"]["Value"] == "resolved"
 
 
-def test_deploy_resets_snapshot(shop: ShopStack) -> None:
+def test_code_deploy_resets_code_snapshot(shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
+    shop.rows["Worker"]["properties"]["Code"] = {"S3Bucket": "assets", "S3Key": "2.zip"}
     shop.write_state(LONG_AGO + 1)
     assert get_changes(shop.scan()) == {}
     shop.edit_code("3")
@@ -247,11 +248,10 @@ def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: 
     shop.edit_code("2")
     shop.scan()
     snapshot = shop.load_snapshot()
-    snapshot["tool"] = "0.0.1"
+    snapshot["resources"]["Worker"]["toolVersion"] = "0.0.1"
     snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
     world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=json.dumps(snapshot))
-    shop.scan()
-    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+    assert [list(get_changes(shop.scan())) for _ in range(2)] == [["Worker.CodeSha256"]] * 2
 
 
 def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: ShopStack) -> None:

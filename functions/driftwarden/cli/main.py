@@ -9,17 +9,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final, cast
+from typing import Any, Final
 
 import click
 
-from driftwarden.cli.commands.session import FAILED, StackSelection, load_ignore_rules
+from driftwarden.cli.commands.session import FAILED, CommandSession, StackSelection, load_ignore_rules
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_help_examples, completion
 from driftwarden.cli.options import (
     connection_options,
     create_session,
+    deployment_option,
     detection_options,
     fleet_option,
     json_option,
@@ -34,7 +35,6 @@ from driftwarden.core.errors import DriftwardenError, UsageError, summarize_erro
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.scan.resource import UndeclaredMode
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import Redactor
 from driftwarden.version import __version__
@@ -106,10 +106,15 @@ for command in (init, scan, doctor, revert, history, explain, index, types, comp
 @click.option(
     "--undeclared",
     type=click.Choice(["report", "drift", "ignore"]),
-    default="report",
-    show_default=True,
-    help="How to treat values added outside the template.",
+    help="How to treat values added outside the template. Default: report, or drift with --strict.",
 )
+@click.option(
+    "--strict",
+    is_flag=True,
+    help="Scan as a deployed scanner does: template mismatches, undeclared values and changes since its "
+    "snapshot are drift.",
+)
+@deployment_option
 @click.option(
     "--ignore-file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
@@ -136,7 +141,6 @@ def drift(
     every: bool,
     stack_region: str | None,
     as_json: bool,
-    undeclared: str,
     ignore_file: Path | None,
     only: tuple[str, ...],
     **options: Any,
@@ -166,7 +170,7 @@ def drift(
         raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
     as_json = as_json or output_format not in (None, "text")
     session = create_session(redactor, options, as_json=as_json)
-    settings = ScanSettings(undeclared=cast(UndeclaredMode, undeclared), only=ResourceSelector.parse(only))
+    settings = _build_settings(session, only, options)
     presentation = ReportOptions(
         format=output_format or "",
         file=options["output_file"],
@@ -209,6 +213,22 @@ def drift(
     return remediate_stacks(session, selection, settings, remediation)
 
 
+def _build_settings(session: CommandSession, only: Sequence[str], options: dict[str, Any]) -> ScanSettings:
+    strict = options["strict"]
+    settings = ScanSettings(
+        undeclared=options["undeclared"] or ("drift" if strict else "report"),
+        # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
+        strict=strict or options["accept"],
+        only=ResourceSelector.parse(only),
+    )
+    if not (settings.strict or options["revert"]):
+        return settings
+    from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
+
+    bucket = find_reports_bucket(session, options["reports_bucket"], options["deployment"])
+    return add_snapshots(session, settings, bucket)
+
+
 def _run_why(
     redactor: Redactor, stacks: tuple[str, ...], stack_region: str | None, *, as_json: bool, **options: Any
 ) -> int:
@@ -217,7 +237,13 @@ def _run_why(
     from driftwarden.cli.commands.inspect import print_rule_traces
 
     session = create_session(redactor, options, as_json=as_json)
-    return print_rule_traces(session, stacks[0], options["why"], stack_region=stack_region)
+    return print_rule_traces(
+        session,
+        stacks[0],
+        options["why"],
+        stack_region=stack_region,
+        settings=_build_settings(session, (), options),
+    )
 
 
 @program.command(name="stacks")

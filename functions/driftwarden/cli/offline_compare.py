@@ -16,6 +16,7 @@ from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef, StackS
 from driftwarden.reports.stack import serialize_change
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
+from driftwarden.scan.expected import ExpectationBuilder, explain_expectation
 from driftwarden.secrets import (
     OfflineResolver,
     ResolvedBaseline,
@@ -40,8 +41,8 @@ def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterato
         why: Add `"why": [{"path", "accepted", "rule", "declared", "evidence"?}]` for each differing path.
 
     Returns:
-        `{"id", "outcome", "changes", "appeared"?, "cause"?}` per line, in order. An invalid line gives
-        `{"id", "outcome": "error", "error"}` and does not stop processing.
+        `{"id", "outcome", "changes", "appeared"?, "templateMismatches"?, "cause"?}` per line, in order. An
+        invalid line gives `{"id", "outcome": "error", "error"}` and does not stop processing.
     """
     return (_compare_line(line, why) for line in lines if line.strip())
 
@@ -86,7 +87,8 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
     if record.resource_type in RUNTIME_STATE_TYPES and find_service_reader(record.resource_type) is None:
         return {"outcome": "unsupported", "changes": []}
     state = _build_state(case, record)
-    baseline = resolve_baseline(record, state, OfflineResolver())
+    resolver = OfflineResolver()
+    baseline = resolve_baseline(record, state, resolver)
     register_live_secrets(live, record, baseline)
     context = ComparisonContext(
         region=state.ref.region,
@@ -94,6 +96,13 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         stack=state.ref.name,
         siblings=state.records,
     )
+    expected = ExpectationBuilder(
+        live=live,
+        context=context,
+        resolve=lambda variant: resolve_baseline(variant, state, resolver),
+        strict=False,
+    ).build(record, baseline)
+    record, baseline = expected.record, expected.baseline
     with record_rule_matches() as applied_rules:
         result = compare(record, baseline.values, live, context)
         differing = (*result.changes, *result.undeclared) if why else ()
@@ -102,7 +111,9 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
             if why
             else []
         )
-    for sibling in state.records.values() if result.changes or result.undeclared else ():
+    for sibling in (
+        state.records.values() if result.changes or result.undeclared or expected.mismatches else ()
+    ):
         for credential in collect_recorded_credentials(sibling):
             baseline.redactor.add(credential)
     changes = mask_changes(result.changes, baseline, record)
@@ -111,13 +122,15 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         "outcome": "drifted" if changes else unchanged_outcome,
         "changes": [serialize_change(change) for change in changes],
     }
-    if result.undeclared:
-        verdict["appeared"] = [
-            serialize_change(change) for change in mask_changes(result.undeclared, baseline, record)
-        ]
+    verdict |= {
+        group: [serialize_change(change) for change in mask_changes(found, baseline, record)]
+        for group, found in (("appeared", result.undeclared), ("templateMismatches", expected.mismatches))
+        if found
+    }
     if baseline.cause is not None:
         verdict["cause"] = str(baseline.cause)
     if why:
+        traces = explain_expectation(record, (*result.changes, *expected.mismatches), traces)
         verdict["why"] = [_serialize_trace(trace, baseline) for trace in traces]
     return verdict
 

@@ -40,10 +40,10 @@ stack_region_option = click.option(
     "--stack-region", metavar="REGION", help="Region of the stack, if it has state in several."
 )
 
-REPORTS_HELP: Final = "Bucket that stores reports and finding history."
+REPORTS_HELP: Final = "Bucket that stores reports, snapshots and finding history."
 reports_option = click.option(
     "--reports-bucket",
-    envvar="DRIFTWARDEN_REPORTS_BUCKET",
+    envvar=["DRIFTWARDEN_REPORTS_BUCKET", "REPORTS_BUCKET"],
     help=REPORTS_HELP,
 )
 
@@ -79,13 +79,12 @@ connection_options = _combine_options(
     click.option("--verbose", is_flag=True, help="Print debug lines."),
 )
 
+deployment_option = click.option(
+    "--deployment", default="Driftwarden", show_default=True, help="CloudFormation stack of the deployment."
+)
+
 deployment_options = _combine_options(
-    click.option(
-        "--deployment",
-        default="Driftwarden",
-        show_default=True,
-        help="CloudFormation stack of the deployment.",
-    ),
+    deployment_option,
     click.option("--profile", help="AWS profile."),
     json_option,
 )

@@ -9,9 +9,9 @@ import click
 
 from driftwarden.cli.commands.session import load_ignore_rules
 from driftwarden.cli.options import (
-    REPORTS_HELP,
     connection_options,
     create_session,
+    deployment_option,
     fleet_option,
     json_option,
     load_fleet,
@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 @click.command()
 @click.argument("stack")
 @stack_region_option
-@click.option("--reports-bucket", envvar="DRIFTWARDEN_REPORTS_BUCKET", required=True, help=REPORTS_HELP)
+@reports_option
+@deployment_option
 @json_option
 @connection_options
 @click.pass_obj
@@ -38,22 +39,24 @@ def history(
     *,
     stack: str,
     stack_region: str | None,
-    reports_bucket: str,
+    reports_bucket: str | None,
     as_json: bool,
     **options: Any,
 ) -> int:
     """Print a stack's finding history: first seen, occurrences and notifications."""
-    from driftwarden.cli.commands import triage
+    from driftwarden.cli.commands import scanner_data, triage
 
     session = create_session(redactor, options, as_json=as_json)
-    return triage.print_history(session, stack, stack_region=stack_region, reports_bucket=reports_bucket)
+    bucket = scanner_data.require_reports_bucket(session, reports_bucket, options["deployment"])
+    return triage.print_history(session, stack, stack_region=stack_region, reports_bucket=bucket)
 
 
 @click.command()
 @click.argument("stack")
 @click.argument("logical_id")
 @stack_region_option
-@click.option("--reports-bucket", envvar="DRIFTWARDEN_REPORTS_BUCKET", help=REPORTS_HELP)
+@reports_option
+@deployment_option
 @click.option("--who", is_flag=True, help="Look up who made the change (cloudtrail:LookupEvents).")
 @connection_options
 @click.pass_obj
@@ -69,16 +72,18 @@ def explain(
     **options: Any,
 ) -> int:
     """Show one resource's drift, severity, history and next steps."""
-    from driftwarden.cli.commands import triage
+    from driftwarden.cli.commands import scanner_data, triage
 
     session = create_session(redactor, options)
+    settings = ScanSettings(undeclared="drift", strict=True, ignore=load_ignore_rules(session, None))
+    bucket = scanner_data.find_reports_bucket(session, reports_bucket, options["deployment"])
     return triage.explain_resource(
         session,
         stack,
         logical_id,
         stack_region=stack_region,
-        settings=ScanSettings(ignore=load_ignore_rules(session, None)),
-        reports_bucket=reports_bucket,
+        settings=scanner_data.add_snapshots(session, settings, bucket),
+        reports_bucket=bucket,
         who=who,
     )
 

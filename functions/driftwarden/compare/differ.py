@@ -27,6 +27,7 @@ from driftwarden.compare.values import (
     is_inactive_setting,
 )
 from driftwarden.core.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
+from driftwarden.core.property_paths import is_within
 from driftwarden.resources.spec.tags import is_aws_managed_tag
 
 
@@ -71,6 +72,10 @@ class ResourceDiffer:
         if not self.observed:
             return self
         return replace(self, observed=False, values=replace(self.values, observed=False))
+
+    def _has_template_value(self, prop: PropertyContext, state: Any) -> bool:
+        paths = self.record.template_paths
+        return bool(paths) and self.observed and state is not ABSENT and is_within(prop.path, paths)
 
     def diff_unobserved(self, key: str, aws: Any) -> tuple[Change, ...]:
         """Diff a property that the observed baseline lacks against its template value."""
@@ -126,6 +131,9 @@ class ResourceDiffer:
     def walk(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Change]:
         """Yield all differences at or below this property."""
         if (state is UNKNOWN and not self._is_confirmed_absent(prop, aws)) or aws is UNKNOWN or state == aws:
+            return
+        if self._has_template_value(prop, state):
+            yield from self.template_differ.walk(prop, state, aws)
             return
         if self.is_aws_managed(prop, state):
             return
@@ -325,8 +333,9 @@ class ResourceDiffer:
         self, prop: PropertyContext, parent: Mapping[str, Any], state: Any, aws: Any
     ) -> Iterator[Change]:
         """Yield the differences in one field. `parent` is the baseline object that contains it."""
-        changes = tuple(self.walk(prop, state, aws))
-        if changes and not self._is_normalized_by_service(prop, parent, aws):
+        differ = self.template_differ if self._has_template_value(prop, state) else self
+        changes = tuple(differ.walk(prop, state, aws))
+        if changes and not differ._is_normalized_by_service(prop, parent, aws):
             yield from changes
 
     @trace_rule

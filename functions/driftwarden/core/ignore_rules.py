@@ -193,7 +193,7 @@ def _apply_to_report(
         matching = [rule for rule in rules if rule.matches_resource(report.ref.name, finding)]
         active: list[IgnoreRule] = []
         for rule in matching:
-            if not any(rule.covers(change.path) for change in (*finding.changes, *finding.appeared)):
+            if not any(rule.covers(change.path) for change in finding.differences):
                 continue
             used.add(rule.number)
             if rule.has_expired(today):
@@ -221,10 +221,18 @@ def _apply_to_finding(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
                 ignored.append(IgnoredChange(change=change, reason=rule.reason))
 
     changes, appeared = tuple(filter_changes(finding.changes)), tuple(filter_changes(finding.appeared))
+    mismatches = tuple(filter_changes(finding.mismatches))
     outcome = finding.outcome
     if outcome is Outcome.DRIFTED and not changes:
         outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
-    return replace(finding, outcome=outcome, changes=changes, appeared=appeared, ignored=tuple(ignored))
+    return replace(
+        finding,
+        outcome=outcome,
+        changes=changes,
+        appeared=appeared,
+        mismatches=mismatches,
+        ignored=tuple(ignored),
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -98,7 +98,10 @@ class Acceptance:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResourceState:
-    """One resource in cdkd state. `dependencies` are the logical ids that it depends on."""
+    """One resource in cdkd state. `dependencies` are the logical ids that it depends on.
+
+    `template_paths` is set by a scan where it replaced an observed value with the template's.
+    """
 
     logical_id: str
     resource_type: str
@@ -111,6 +114,7 @@ class ResourceState:
     no_echo_leaves: tuple[Path, ...] = ()
     dependencies: tuple[str, ...] = ()
     acceptances: tuple[Acceptance, ...] = ()
+    template_paths: tuple[Path, ...] = ()
 
     @property
     def baseline(self) -> Properties:
@@ -302,6 +306,7 @@ class Change:
         state: The expected value, which a revert writes.
         aws: The live value.
         ownership_unverified: Other stacks could not be checked, so one of them may declare the live value.
+        seen_as_drift: For a template mismatch, whether a scan reported it before a deploy captured it.
         conflicting_stacks: Names the other stacks that declare the live value of an account-wide setting.
     """
 
@@ -310,6 +315,7 @@ class Change:
     aws: Any = ABSENT
     kind: ChangeKind = ChangeKind.PROPERTY
     ownership_unverified: bool = False
+    seen_as_drift: bool = False
     conflicting_stacks: str = ""
     severity: Severity | None = field(default=None, compare=False)
 
@@ -369,6 +375,11 @@ class Finding:
     snapshot_changes: tuple[SnapshotChange, ...] = ()
     deletion: Severity | None = field(default=None, compare=False)
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
+
+    @property
+    def differences(self) -> tuple[Change, ...]:
+        """All changes that are not ignored, whether or not they count as drift."""
+        return (*self.changes, *self.appeared, *self.mismatches)
 
     @property
     def level(self) -> SeverityLevel | None:

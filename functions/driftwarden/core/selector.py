@@ -52,7 +52,7 @@ class ResourceSelector:
         """Move a finding's unselected changes to `ignored`, so that remediation skips them."""
         unselected = [
             IgnoredChange(change=change, reason=NOT_SELECTED)
-            for change in (*finding.changes, *finding.appeared)
+            for change in finding.differences
             if not self.covers(finding.logical_id, change.path)
         ]
         if not unselected:
@@ -66,13 +66,14 @@ class ResourceSelector:
             outcome=outcome,
             changes=changes,
             appeared=self._filter_changes(finding, finding.appeared),
+            mismatches=self._filter_changes(finding, finding.mismatches),
             ignored=(*finding.ignored, *unselected),
         )
 
     def describe_unmatched(self, findings: Iterable[Finding]) -> Iterator[str]:
         """Yield a message for each selected path without a change, suggesting a changed ancestor."""
         for finding in findings:
-            differing = [change.path for change in (*finding.changes, *finding.appeared)]
+            differing = [change.path for change in finding.differences]
             differing += [entry.change.path for entry in finding.ignored]
             for path in self.paths.get(finding.logical_id, ()):
                 if any(_selects(path, changed) for changed in differing):

@@ -28,7 +28,7 @@ from driftwarden.core.property_paths import replace_value
 from driftwarden.remediation.child_removal import list_additions
 from driftwarden.remediation.revert import format_unreadable_state
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.stack import StackScanDetails
+from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor, ResolvedBaseline, mask_changes
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.mask import get_nested_value
@@ -96,10 +96,10 @@ def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
     """Plan the state edits for all drifted resources of a stack. Makes no AWS requests."""
     findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
     acceptances = [
-        _plan_acceptance(resource, stack_scan.scanner, findings[resource.record.logical_id])
+        _plan_acceptance(resource, stack_scan, findings[resource.record.logical_id])
         for resource in stack_scan.results
         if findings[resource.record.logical_id].outcome is Outcome.DRIFTED
-        or has_additions(findings[resource.record.logical_id])
+        or has_acceptable_extras(findings[resource.record.logical_id])
     ]
     return AcceptPlan(
         ref=stack_scan.report.ref,
@@ -167,8 +167,9 @@ def _build_acceptances(plan: AcceptPlan) -> dict[str, list[Acceptance]]:
 
 
 def _plan_acceptance(
-    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+    resource: ResourceScanResult, stack_scan: StackScanDetails, finding: Finding
 ) -> ResourceAcceptance:
+    scanner = stack_scan.scanner
     edits: list[StateEdit] = []
     refused: list[tuple[Change, str]] = []
     for change, redacted, baseline in _iter_changes(resource, scanner, finding):
@@ -181,15 +182,32 @@ def _plan_acceptance(
     return ResourceAcceptance(
         logical_id=resource.record.logical_id,
         resource_type=resource.record.resource_type,
-        edits=(*edits, *_plan_additions(resource, scanner, finding)),
-        replan=lambda: _plan_acceptance(scanner.scan_resource(resource.record), scanner, finding),
+        edits=(
+            *edits,
+            *_plan_additions(resource, scanner, finding),
+            *_plan_snapshot_edits(resource, finding),
+        ),
+        replan=lambda: _plan_acceptance(
+            rescan_resource(scanner, resource.record, stack_scan.settings), stack_scan, finding
+        ),
         refused=tuple(refused),
     )
 
 
-def has_additions(finding: Finding) -> bool:
-    """Return whether a resource has additions to accept that do not count as drift."""
-    return any(change.kind is ChangeKind.ADDITION for change in finding.appeared)
+def has_acceptable_extras(finding: Finding) -> bool:
+    """Return whether a resource has additions or snapshot changes to accept that do not count as drift."""
+    snapshot_paths = {entry.path for entry in finding.snapshot_changes}
+    return any(c.kind is ChangeKind.ADDITION or c.path in snapshot_paths for c in finding.appeared)
+
+
+def _plan_snapshot_edits(resource: ResourceScanResult, finding: Finding) -> Iterator[StateEdit]:
+    """Accept values that only the snapshot records, such as a code hash. Secrets are already hashed."""
+    for change in finding.differences:
+        if change.path in resource.snapshot_values:
+            value = resource.snapshot_values[change.path]
+            yield StateEdit(
+                path=tuple(map(str, change.path)), redacted=change, value=value, target="snapshot"
+            )
 
 
 def _plan_additions(
@@ -211,7 +229,9 @@ def _iter_changes(
         return
     redactor = resource.resolved_baseline.redactor
     ignored = {entry.change.path for entry in finding.ignored}
-    changes = scanner.compare(resource.record, resource.resolved_baseline.values, resource.live).changes
+    comparison = scanner.compare(resource.record, resource.resolved_baseline.values, resource.live)
+    absorbed = {entry.path for entry in finding.snapshot_changes}
+    changes = [*comparison.changes, *(change for change in comparison.undeclared if change.path in absorbed)]
     for change, masked in zip(
         changes, mask_changes(changes, resource.resolved_baseline, resource.record), strict=True
     ):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
@@ -21,6 +21,7 @@ from driftwarden.core.model import (
     Properties,
     ResourceState,
 )
+from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation import preconditions
 from driftwarden.remediation.desired import DesiredProperties, build_desired, replace_masks_with_unknown
 from driftwarden.remediation.digest import compute_live_digest
@@ -37,7 +38,7 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.removal import plan_removal
 from driftwarden.remediation.risks import assess_risks
-from driftwarden.remediation.scope import is_within, list_written_paths, mask_path, overlaps
+from driftwarden.remediation.scope import list_written_paths, mask_path
 from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
@@ -83,12 +84,30 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
         region=scanner.state.ref.region,
         state=StateObject.from_origin(scanner.state.origin),
         resources=steps,
-        refused=_sort_by_logical_id([*_collect_refusals(planned), *unreadable]),
+        refused=_sort_by_logical_id(
+            [*_collect_refusals(planned), *unreadable, *_refuse_snapshot_changes(stack_scan)]
+        ),
         removals=removals,
         risks=assess_risks(steps, removals, scanner.state.records),
     ).set_order(
         sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
     )
+
+
+def _refuse_snapshot_changes(stack_scan: StackScanDetails) -> Iterator[RefusedResource]:
+    redactor = stack_scan.scanner.resolver.redactor
+    reason = (
+        "the state does not record the earlier value; restore it by hand, deploy a change to this property "
+        "(new code, for a function), or accept it"
+    )
+    for result in stack_scan.results:
+        changes = [change for change in result.finding.changes if change.path in result.snapshot_values]
+        if changes:
+            physical_id = redactor.redact_text(result.record.physical_id)
+            entries = _build_entries(map(redactor.redact_change, changes))
+            yield _build_refusal(
+                result.finding, physical_id, RefusalKind.UPDATE_NOT_SUPPORTED, reason, entries
+            )
 
 
 def _collect_refusals(planned: Iterable[ResolvedStep | RefusedResource | None]) -> Iterator[RefusedResource]:
@@ -118,6 +137,8 @@ def plan_resource(
         return None
     if baseline.cause is NotComparedCause.REFUSED:
         return _build_refusal(finding, physical_id, RefusalKind.UNRESOLVABLE, baseline.reason)
+    recorded = tuple(change for change in finding.changes if change.path not in scan_result.snapshot_values)
+    finding = replace(finding, changes=recorded)
     try:
         return _ResourcePlanner(record, baseline, live, scanner, finding, physical_id).plan()
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
@@ -214,6 +235,9 @@ class _ResourcePlanner:
 
     def _iter_warnings(self) -> Iterator[str]:
         yield from preconditions.list_warnings(self.record, self.desired, self.live)
+        for change in self.finding.changes:
+            if change.kind is ChangeKind.TEMPLATE_MISMATCH and change.path[0] in self.desired.drifted:
+                yield f"{format_path(change.path)}: template mismatch; a deploy left this value in place"
         yield from list_conflict_warnings(self.record, self.desired, self.context)
         for entry in self._redact_changes(c for c in self.changes if c.ownership_unverified):
             yield f"{entry.path}: {UNVERIFIED_WARNING}"

@@ -19,13 +19,14 @@ from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Change, Finding, Outcome, Path, Properties, ResourceState
+from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.child_removal import list_additions, plan_child_removal
 from driftwarden.remediation.desired import DesiredProperties, build_desired
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.plan_models import PlannedRemoval, RemovableResource
 from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings
-from driftwarden.remediation.scope import is_within, mask_path
+from driftwarden.remediation.scope import mask_path
 from driftwarden.remediation.update import is_unset, list_write_operations
 from driftwarden.resources.registry import select_reader
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property

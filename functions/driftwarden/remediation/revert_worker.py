@@ -51,7 +51,7 @@ from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.scan.additions import Addition
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.stack import ScanSettings, filter_finding
+from driftwarden.scan.stack import ScanSettings, filter_finding, rescan_resource
 from driftwarden.secrets import ResolvedBaseline, redact_request_values
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock
@@ -101,7 +101,7 @@ class RevertWorker:
         record = self.scanner.state.records.get(job.logical_id)
         if record is None:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the state")
-        scanned = self.scanner.scan_resource(record)
+        scanned = rescan_resource(self.scanner, record, self.settings)
         finding = filter_finding(scanned.finding, self.scanner.state, self.settings)
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             status = RevertStatus.CHANGED if finding.outcome is Outcome.DELETED else RevertStatus.FAILED

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -12,18 +12,9 @@ from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Change, Path, Properties, ResourceState
+from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
-
-
-def is_within(path: Path, parents: Iterable[Path]) -> bool:
-    """Return whether `path` equals or is nested in one of `parents`."""
-    return any(path[: len(parent)] == parent for parent in parents)
-
-
-def overlaps(path: Path, others: Iterable[Path]) -> bool:
-    """Return whether `path` equals, contains or is nested in one of `others`."""
-    return any(path[: len(other)] == other[: len(path)] for other in others)
 
 
 def mask_path(path: Path, record: ResourceState, baseline: ResolvedBaseline) -> Path:

@@ -162,6 +162,11 @@ def render_remaining_drift(findings: Iterable[Finding]) -> Iterator[StyledLine]:
 
 def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
     """Report that there is nothing to `verb` (accept or revert), and warn if the scan was incomplete."""
+    if count := sum(len(finding.differences) for finding in report.findings):
+        headline = f"Nothing to {verb} with these options. --strict also covers {count} other finding(s)."
+        yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
+        yield from render_not_compared(report)
+        return
     uncertain = [f for f in report.findings if f.cause is not None]
     by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     if not uncertain and not by_design:

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Change, Path, Properties, ResourceState
-from driftwarden.remediation.scope import find_side_effects, list_written_paths, mask_path, overlaps
+from driftwarden.core.property_paths import overlaps
+from driftwarden.remediation.scope import find_side_effects, list_written_paths, mask_path
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 
 

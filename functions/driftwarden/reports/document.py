@@ -74,6 +74,18 @@ class UndeclaredEntry(ResourceEntry):
     changes: list[ChangeEntry]
 
 
+class MismatchChangeEntry(ChangeEntry):
+    """A template mismatch. `seenAsDrift` is true if a scan reported it before a deploy captured it."""
+
+    seen_as_drift: bool
+
+
+class MismatchEntry(ResourceEntry):
+    """Values that equal cdkd's capture but not the template. A strict scan also lists them in `drifted`."""
+
+    changes: list[MismatchChangeEntry]
+
+
 class SeverityEntry(ResourceEntry):
     """The severity of a change, or of a deletion if `path` is omitted, with its rule and controls.
 
@@ -137,6 +149,7 @@ class StackObject(JsonModel):
     not_compared: list[NotComparedEntry]
     masked: list[MaskedEntry] = Field(default=[])
     partly_compared: list[PartlyComparedEntry] = Field(default=[])
+    template_mismatches: list[MismatchEntry] = Field(default=[])
     appeared: list[UndeclaredEntry] = Field(default=[])
     changed_since_snapshot: list[SnapshotChangeEntry] = Field(default=[])
     ignored: list[IgnoredEntry] = Field(default=[])

@@ -11,6 +11,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import (
     ABSENT,
     Change,
+    ChangeKind,
     Finding,
     Outcome,
     Path,
@@ -24,8 +25,7 @@ def build_stack_object(report: StackReport) -> dict[str, Any]:
     """Build the JSON object that `--json` prints for one stack.
 
     Returns:
-        A dict in the shape of `StackObject`. `masked`, `partlyCompared`, `appeared`, `changedSinceSnapshot`, `ignored`,
-        `severities` and `warnings` are omitted when empty.
+        A dict in the shape of `StackObject`. Its optional groups are omitted when empty.
     """
     groups: dict[str, list[dict[str, Any]]] = {
         "drifted": [
@@ -102,6 +102,11 @@ def _build_optional_groups(report: StackReport) -> dict[str, Any]:
             for finding in report.findings
             if finding.unreturned
         ],
+        "templateMismatches": [
+            {**_build_resource_fields(finding), "changes": changes}
+            for finding in report.findings
+            if (changes := _serialize_mismatches(finding))
+        ],
         "appeared": [
             {**_build_resource_fields(finding), "changes": _serialize_changes(finding.appeared)}
             for finding in report.findings
@@ -142,7 +147,7 @@ def _list_severities(report: StackReport) -> list[dict[str, Any]]:
         for finding in report.findings
         for path, severity in (
             ((), finding.deletion),
-            *((change.path, change.severity) for change in (*finding.changes, *finding.appeared)),
+            *((change.path, change.severity) for change in finding.differences),
         )
         if severity is not None
     ]
@@ -172,6 +177,14 @@ def _format_reasons(report: StackReport) -> Iterable[str]:
         for finding in report.findings
         if finding.reason and get_not_compared_cause(finding) is not None
     )
+
+
+def _serialize_mismatches(finding: Finding) -> list[dict[str, Any]]:
+    return [
+        {**serialize_change(change), "seenAsDrift": change.seen_as_drift}
+        for change in finding.differences
+        if change.kind is ChangeKind.TEMPLATE_MISMATCH
+    ]
 
 
 def _serialize_changes(changes: Iterable[Change]) -> list[dict[str, Any]]:

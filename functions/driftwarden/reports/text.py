@@ -47,6 +47,7 @@ def format_report(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
 
 def _format_sections(report: StackReport, width: int) -> Iterator[StyledLine]:
     yield from _format_drift(report, width)
+    yield from format_mismatches(report, width)
     yield from _format_ignored(report)
     yield from _format_masked(report)
     yield from _format_unreturned(report)
@@ -91,6 +92,18 @@ def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
         if since := snapshot_times.get(change.path):
             note = f"changed since the snapshot of {since}"
         yield from _format_severity(change.severity, note)
+
+
+def format_mismatches(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
+    """List the template mismatches that do not count as drift."""
+    findings = [f for f in report.findings if f.mismatches]
+    if findings:
+        yield StyledLine("  Template mismatches (use --strict to fail on them or revert them):", "warn")
+    for finding in findings:
+        yield StyledLine(f"  ~ {_format_resource(finding)}", "warn")
+        for change in sorted(finding.mismatches, key=_get_rank):
+            yield from format_change_lines(format_path(change.path), change.state, change.aws, width)
+            yield from _format_severity(change.severity)
 
 
 def _format_severity(severity: Severity | None, note: str = "") -> Iterator[StyledLine]:
@@ -193,6 +206,12 @@ def _format_summary(report: StackReport) -> StyledLine:
         parts = [_format_count(drifted, "resource") + " drifted"] if drifted else []
         parts += [f"{len(deleted)} deleted"] if deleted else []
         return StyledLine(f"✗ {_format_stack(report)}: {', '.join(parts)} — {coverage}", "bad")
+    if differing := [f for f in report.findings if f.differences]:
+        count = _format_count(differing, "resource")
+        return StyledLine(
+            f"⚠ {_format_stack(report)}: {count} with findings that --strict counts as drift — {coverage}",
+            "warn",
+        )
     if any(f.outcome is Outcome.CLEAN or _is_partly_compared(f) for f in report.findings):
         complete = not any(
             _is_partly_compared(f) or f.cause or f.outcome is Outcome.NOT_SUPPORTED for f in report.findings

@@ -27,6 +27,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.additions import AdditionScan
+from driftwarden.scan.expected import ExpectationBuilder
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
@@ -48,6 +49,7 @@ UndeclaredMode: TypeAlias = Literal["report", "drift", "ignore"]
 class ResourceScanResult:
     """A finding with the data behind it, for remediation. Contains secrets: never store it.
 
+    `record` has the expected values as its observed properties (see `scan/expected.py`).
     `resolved_baseline`, `live` and `read_context` are None if nothing was compared.
     """
 
@@ -57,6 +59,8 @@ class ResourceScanResult:
     live: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)
     children: AdditionScan | None = field(default=None, repr=False)
+    snapshot_values: Mapping[Path, Any] = field(default_factory=dict, repr=False)
+    """The live values, with secrets hashed, of the changes that only a snapshot can compare."""
     used_prefetch: bool = False
     """Whether the result relies on prefetched or inferred responses."""
 
@@ -64,7 +68,7 @@ class ResourceScanResult:
     def is_unchanged(self) -> bool:
         """Whether AWS returned every recorded value unchanged, and no undeclared ones."""
         finding = self.finding
-        differences = finding.changes or finding.appeared or finding.unreturned
+        differences = finding.differences or finding.unreturned
         return (
             self.resolved_baseline is not None
             and finding.cause is self.resolved_baseline.cause
@@ -76,7 +80,8 @@ class ResourceScanResult:
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    `undeclared` sets how to treat values added outside the template.
+    `undeclared` sets how to treat values added outside the template. With `strict`, template mismatches
+    count as drift.
     """
 
     state: StackState
@@ -84,6 +89,7 @@ class ResourceScanner:
     resolver: ReferenceResolver
     context: ComparisonContext
     undeclared: UndeclaredMode
+    strict: bool = False
     account_listings: AccountListings = field(default_factory=AccountListings)
 
     def detect_drift(self, record: ResourceState, prefetched: PrefetchedResponses | None = None) -> Finding:
@@ -171,8 +177,15 @@ class ResourceScanner:
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
         register_live_secrets(live, record, resolved)
+        expected = ExpectationBuilder(
+            live=live,
+            context=self.context,
+            resolve=lambda variant: resolve_baseline(variant, self.state, self.resolver),
+            strict=self.strict,
+        ).build(record, resolved)
+        record, resolved = expected.record, expected.baseline
         comparison = self.compare(record, resolved.values, live)
-        changes = mask_changes(comparison.changes, resolved, record)
+        changes = mask_changes(expected.mark_mismatches(comparison.changes), resolved, record)
         cause, reason = _explain_incomplete(resolved, live, read_context)
         no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
         finding = Finding(
@@ -186,6 +199,7 @@ class ResourceScanner:
             masked=resolved.masked,
             unreturned=find_unreturned(record, live),
             appeared=mask_changes(comparison.undeclared, resolved, record),
+            mismatches=() if self.strict else mask_changes(expected.mismatches, resolved, record),
         )
         return ResourceScanResult(
             record=record, finding=finding, resolved_baseline=resolved, live=live, read_context=read_context

@@ -33,8 +33,10 @@ from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
-SnapshotComparer: TypeAlias = Callable[[ResourceScanner, Sequence[ResourceScanResult]], Sequence[Finding]]
-"""Returns a stack's findings, extended with changes since the previous snapshot."""
+SnapshotComparer: TypeAlias = Callable[
+    [ResourceScanner, Sequence[ResourceScanResult]], Sequence[ResourceScanResult]
+]
+"""Returns a stack's results, extended with changes since the previous snapshot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,10 +45,14 @@ class ScanSettings:
 
     Attributes:
         undeclared: How to treat values added outside the template.
+        strict: Whether template mismatches count as drift.
+        compare_snapshot: Adds changes since the previous snapshot.
         ignore: Rules that suppress changes or override their severity.
     """
 
     undeclared: UndeclaredMode = "report"
+    strict: bool = False
+    compare_snapshot: SnapshotComparer | None = None
     ignore: tuple[FileRule, ...] = ()
     only: ResourceSelector = field(default_factory=ResourceSelector)
     """Resources to read. Changes outside the selected paths are reported as ignored."""
@@ -59,6 +65,7 @@ class StackScanDetails:
     """A stack's report, with the scan result of every resource that was read."""
 
     scanner: ResourceScanner
+    settings: ScanSettings = field(default_factory=ScanSettings)
     results: tuple[ResourceScanResult, ...]
     report: StackReport
 
@@ -70,7 +77,6 @@ def scan_stacks(
     settings: ScanSettings | None = None,
     progress: ProgressCallback | None = None,
     redactor: Redactor | None = None,
-    compare_snapshot: SnapshotComparer | None = None,
     rate_limiter: RateLimiter | None = None,
 ) -> list[StackReport]:
     """Compare the resources of each stack with AWS.
@@ -81,7 +87,6 @@ def scan_stacks(
         settings: Selection and ignore rules.
         progress: Called with (finished, total) after each resource.
         redactor: Collects the secrets that the scan resolves.
-        compare_snapshot: Adds changes since the previous snapshot.
         rate_limiter: Shared with other scans in the same account.
 
     Returns:
@@ -93,35 +98,37 @@ def scan_stacks(
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings, rate_limiter)
-    if compare_snapshot is None:
+    if settings.compare_snapshot is None:
         found: Sequence[Sequence[Finding]] = scan_resources(
             scanners, ResourceScanner.detect_drift, progress, settings.only
         )
     else:
-        results = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
-        _collect_secrets(states, resolver)
-        found = [_apply_snapshot(compare_snapshot, *pair) for pair in zip(scanners, results, strict=True)]
+        results = _scan_with_snapshots(scanners, resolver, settings, progress)
+        found = [[result.finding for result in stack] for stack in results]
     return _redact_reports(
         _build_reports(states, found, settings, clients), scanners, resolver, settings.only
     )
 
 
-def _apply_snapshot(
-    compare_snapshot: SnapshotComparer, scanner: ResourceScanner, stack: Sequence[ResourceScanResult]
-) -> Sequence[Finding]:
-    """Add changes since the snapshot, confirming any prefetched ones with a direct read."""
-    findings = compare_snapshot(scanner, stack)
-    needs_reread = [
-        bool(finding.snapshot_changes) and result.used_prefetch
-        for finding, result in zip(findings, stack, strict=True)
-    ]
-    if not any(needs_reread):
-        return findings
-    confirmed = [
-        scanner.scan_resource(result.record) if reread else result
-        for result, reread in zip(stack, needs_reread, strict=True)
-    ]
-    return compare_snapshot(scanner, confirmed)
+def _scan_with_snapshots(
+    scanners: Sequence[ResourceScanner],
+    resolver: LiveResolver,
+    settings: ScanSettings,
+    progress: ProgressCallback | None,
+) -> Sequence[Sequence[ResourceScanResult]]:
+    results = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+    if settings.compare_snapshot is None:
+        return results
+    _collect_secrets((scanner.state for scanner in scanners), resolver)
+    return list(map(settings.compare_snapshot, scanners, results))
+
+
+def rescan_resource(
+    scanner: ResourceScanner, record: ResourceState, settings: ScanSettings
+) -> ResourceScanResult:
+    """Read one resource directly, and compare it as a scan of its stack does."""
+    result = scanner.scan_resource(scanner.state.records[record.logical_id])
+    return settings.compare_snapshot(scanner, [result])[0] if settings.compare_snapshot else result
 
 
 def scan_with_details(
@@ -136,14 +143,17 @@ def scan_with_details(
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings)
-    found = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+    found = _scan_with_snapshots(scanners, resolver, settings, progress)
     classified = _build_reports(
         states, [[result.finding for result in stack] for stack in found], settings, clients
     )
     reports = _redact_reports(classified, scanners, resolver, settings.only)
     return [
         StackScanDetails(
-            scanner=scanner, results=_attach_classified_findings(stack, classified_report), report=report
+            scanner=scanner,
+            settings=settings,
+            results=_attach_classified_findings(stack, classified_report),
+            report=report,
         )
         for scanner, stack, classified_report, report in zip(
             scanners, found, classified, reports, strict=True
@@ -270,6 +280,7 @@ def create_resource_scanner(
             ignore_undeclared=settings.undeclared == "ignore",
         ),
         undeclared=settings.undeclared,
+        strict=settings.strict,
     )
 
 

@@ -186,6 +186,7 @@ class Redactor:
                 dataclasses.replace(entry, path=self.redact_path(entry.path)) for entry in finding.unreturned
             ),
             appeared=tuple(map(self.redact_change, finding.appeared)),
+            mismatches=tuple(map(self.redact_change, finding.mismatches)),
             snapshot_changes=tuple(
                 dataclasses.replace(entry, path=self.redact_path(entry.path))
                 for entry in finding.snapshot_changes

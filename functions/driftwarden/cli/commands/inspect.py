@@ -30,10 +30,11 @@ from driftwarden.remediation.permissions import (
     list_write_actions,
 )
 from driftwarden.resources.skipped import should_read
+from driftwarden.scan.expected import explain_expectation
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings, create_resource_scanner
+from driftwarden.scan.stack import ScanSettings, create_resource_scanner, rescan_resource
 from driftwarden.secrets import (
     LiveResolver,
     get_required_reads,
@@ -68,16 +69,16 @@ def print_live_properties(
 
 
 def print_rule_traces(
-    session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None
+    session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None, settings: ScanSettings
 ) -> int:
     """Print the verdict, rule and rule source for each differing path of a resource, without values."""
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)
     resolver = LiveResolver(session.clients, session.redactor)
     resolver.register_stack_secrets(state)
-    scanner = create_resource_scanner(state, session.clients, resolver, RateLimiter(), ScanSettings())
+    scanner = create_resource_scanner(state, session.clients, resolver, RateLimiter(), settings)
     with record_rule_matches() as applied_rules:
-        result = scanner.scan_resource(record)
+        result = rescan_resource(scanner, record, settings)
         if result.resolved_baseline is None or result.live is None:
             raise ReadError(f"{logical_id} of {stack} was not compared: {result.finding.reason}")
         changes = (*result.finding.changes, *result.finding.appeared)
@@ -92,6 +93,7 @@ def print_rule_traces(
         RuleTrace(path=path, accepted=expected, rule=reason, source_file="scan/additions.py")
         for path, expected, reason in (result.children.explain() if result.children else ())
     )
+    traces = explain_expectation(result.record, result.finding.differences, traces)
     rows = [(trace, format_path(session.redactor.redact_path(trace.path))) for trace in traces]
     if session.out.json:
         session.out.print_json([trace.to_json(path) for trace, path in rows])

@@ -20,11 +20,12 @@ from driftwarden.core.errors import DriftwardenError, StateUnreadable
 from driftwarden.core.model import NotComparedCause, Outcome, StackReport, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation import text
-from driftwarden.remediation.accept import accept, has_additions, plan_accept
+from driftwarden.remediation.accept import accept, has_acceptable_extras, plan_accept
 from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter, format_unreadable_state
 from driftwarden.remediation.revert_jobs import RevertResult
+from driftwarden.reports.text import format_mismatches
 from driftwarden.scan.stack import (
     ScanSettings,
     StackScanDetails,
@@ -95,8 +96,9 @@ def _remediate_stack(
     options: RemediationOptions,
 ) -> int:
     report = scanned.report
+    session.out.print_lines(format_mismatches(report))
     has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
-    accepts_additions = options.direction == "accept" and any(map(has_additions, report.findings))
+    accepts_additions = options.direction == "accept" and any(map(has_acceptable_extras, report.findings))
     if not (has_removals or accepts_additions) and not any(
         f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings
     ):

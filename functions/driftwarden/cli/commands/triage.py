@@ -20,7 +20,7 @@ from driftwarden.scan.stack import ScanSettings, scan_single_resource
 
 
 def print_history(
-    session: CommandSession, stack: str, *, stack_region: str | None, reports_bucket: str
+    session: CommandSession, stack: str, *, stack_region: str | None, reports_bucket: ReportBucket
 ) -> int:
     """Print the finding history of a stack."""
     ref = load_single_stack(session, stack, stack_region).ref
@@ -39,7 +39,7 @@ def explain_resource(
     *,
     stack_region: str | None,
     settings: ScanSettings,
-    reports_bucket: str | None,
+    reports_bucket: ReportBucket | None,
     who: bool = False,
 ) -> int:
     """Scan one resource and print its drift, history and suggested next steps.
@@ -68,10 +68,8 @@ def explain_resource(
     return 0
 
 
-def _load_history(session: CommandSession, ref: StackRef, reports_bucket: str) -> FindingHistory:
-    return load_history(
-        ReportBucket(session.clients, reports_bucket), StackId.from_ref(ref, session.clients.account_id)
-    ).history
+def _load_history(session: CommandSession, ref: StackRef, reports_bucket: ReportBucket) -> FindingHistory:
+    return load_history(reports_bucket, StackId.from_ref(ref, session.clients.account_id)).history
 
 
 def _parse_deploy_time(last_modified: str | None) -> datetime | None:
@@ -143,10 +141,8 @@ def _suggest_next_steps(
         target = f"{shlex.quote(report.ref.name)} {shlex.quote(record.logical_id)}"
         yield f"Find out who made the change: driftwarden explain {target} --who"
     if finding.changes:
-        yield f"To keep the change, add it to the template and deploy, or run: {command} --accept"
-        yield f"To undo the change, preview the revert: {command} --revert --dry-run"
-    elif finding.appeared:
-        yield "Declare the value in the template, or remove it. Reverts keep undeclared values by default."
+        yield f"To keep the change, add it to the template and deploy, or run: {command} --accept --strict"
+        yield f"To undo the change, preview the revert: {command} --revert --dry-run --strict"
     if finding.cause is not None:
         yield f"Not fully compared ({finding.cause.value}): {finding.reason or 'scan again'}"
     if finding.outcome is Outcome.NOT_SUPPORTED:

@@ -31,7 +31,7 @@ def classify_report(
     if any(finding.ignored for finding in report.findings):
         report = replace(report, findings=tuple(_classify_ignored(f, records) for f in report.findings))
     if all(
-        finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.appeared
+        finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.differences
         for finding in report.findings
     ):
         return report

@@ -107,8 +107,11 @@ def _classify_finding(
         return tuple(
             replace(
                 change,
-                severity=classify_change(
-                    change, finding.resource_type, declared=declared, access_tags=tags, account=account
+                severity=_explain_mismatch(
+                    change,
+                    classify_change(
+                        change, finding.resource_type, declared=declared, access_tags=tags, account=account
+                    ),
                 ),
             )
             for change in changes
@@ -120,9 +123,21 @@ def _classify_finding(
         finding,
         changes=classify_all(finding.changes),
         appeared=classify_all(finding.appeared),
+        mismatches=classify_all(finding.mismatches),
         deletion=classify_deletion(finding.resource_type) if deleted else None,
         potential_severity=get_max_level(finding.resource_type) if incomplete else None,
     )
+
+
+def _explain_mismatch(change: Change, severity: Severity) -> Severity:
+    if change.kind is not ChangeKind.TEMPLATE_MISMATCH:
+        return severity
+    cause = (
+        "a deploy captured earlier drift"
+        if change.seen_as_drift
+        else "not seen as drift, so cdkd may have failed to apply it"
+    )
+    return replace(severity, reason=f"{severity.reason} (template mismatch: {cause})")
 
 
 def classify_access_change(change: Change, resource_type: str, declared: Properties) -> list[Severity] | None:

@@ -61,5 +61,6 @@ def _override_finding(
         finding,
         changes=override_changes(finding.changes),
         appeared=override_changes(finding.appeared),
+        mismatches=override_changes(finding.mismatches),
         deletion=override_severity(finding.deletion, ()),
     )

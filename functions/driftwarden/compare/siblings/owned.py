@@ -83,7 +83,7 @@ def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bo
     return any(
         _mentions(value, record)
         for other in context.of_type(*policies)
-        if other is not record
+        if (other.resource_type, other.physical_id) != (record.resource_type, record.physical_id)
         for value in other.properties.values()
     )
 

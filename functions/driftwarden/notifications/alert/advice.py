@@ -43,6 +43,8 @@ def explain_outcome(document: ScanReport) -> str:
         return "Drift is resolved. All supported resources were compared."
     if document.summary.drifted or document.summary.deleted:
         text = "Live resources were changed outside a deployment and no longer match the recorded state."
+        if _has_only_unseen_mismatches(document):
+            text = "Live resources differ from the template. cdkd may have failed to apply these values."
         if document.summary.not_compared:
             text += " There may be more drift, because not everything was compared."
         return text
@@ -50,6 +52,14 @@ def explain_outcome(document: ScanReport) -> str:
         "No drift was found, but not everything was compared. "
         "Resources that were not compared may have drifted."
     )
+
+
+def _has_only_unseen_mismatches(document: ScanReport) -> bool:
+    if document.report is None or document.summary.deleted:
+        return False
+    mismatches = (change for entry in document.report.template_mismatches for change in entry.changes)
+    total = sum(len(entry.changes) for entry in document.report.drifted)
+    return sum(not change.seen_as_drift for change in mismatches) == total
 
 
 def list_next_steps(document: ScanReport) -> list[str]:
@@ -79,9 +89,10 @@ def _list_drift_steps(document: ScanReport) -> list[str]:
         revert_input = json.dumps({"stack": document.stack, "region": document.region, "reason": "why"})
         steps = [
             "Open the full report and find out who made the change (CloudTrail, by resource name).",
-            f"To keep the change, add it to the template and deploy, or record it: {command} --accept",
+            f"To keep the change, add it to the template and deploy, or record it: "
+            f"{command} --accept --strict",
             "To undo the change, request a revert by starting the `revert` state machine "
-            f"with {revert_input}, or revert it yourself: {command} --revert",
+            f"with {revert_input}, or revert it yourself: {command} --revert --strict",
         ]
     if document.summary.deleted:
         steps.append("To recreate a deleted resource, deploy the stack again.")

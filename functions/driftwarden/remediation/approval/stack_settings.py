@@ -16,7 +16,7 @@ from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
 from driftwarden.remediation.update import RevertTimeouts
 from driftwarden.scan.resource import UndeclaredMode
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.keys import DEFAULT_PREFIX
@@ -47,6 +47,7 @@ class RevertibleStack:
     ref: StackRef
     settings: StackRevertSettings
     redactor: Redactor
+    compare_snapshot: SnapshotComparer | None = None
     timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
     def create_plan(self) -> PlanContent:
@@ -158,4 +159,9 @@ class RevertibleStack:
 
     def _build_scan_settings(self, store: StateStore) -> ScanSettings:
         """Use the scanner's settings, so that ignored drift is not reverted."""
-        return ScanSettings(undeclared=self.settings.undeclared, ignore=store.load_ignore_rules())
+        return ScanSettings(
+            undeclared=self.settings.undeclared,
+            strict=True,
+            compare_snapshot=self.compare_snapshot,
+            ignore=store.load_ignore_rules(),
+        )

@@ -16,6 +16,7 @@ _MAX_VALUE_LINES: Final = 400
 _KIND_LABELS: Final = {
     "drifted": "differs from the recorded state",
     "undeclared": "added outside the template",
+    "templateMismatch": "differs from the template",
     "changedSinceSnapshot": "changed since the snapshot",
     "deleted": "deleted in AWS, still recorded in state",
 }

@@ -17,7 +17,7 @@ from driftwarden.reports.stack import build_stack_object
 if TYPE_CHECKING:
     from driftwarden.reports.document import HistoryEntry, ScanReport
 
-DriftKind: TypeAlias = Literal["drifted", "undeclared", "changedSinceSnapshot", "deleted"]
+DriftKind: TypeAlias = Literal["drifted", "undeclared", "templateMismatch", "changedSinceSnapshot", "deleted"]
 FindingKind: TypeAlias = Literal[DriftKind, "closed", "failed", "incomplete", "recovered"]
 """Adds the kinds that only sinks receive: closed findings and scan health."""
 
@@ -26,6 +26,7 @@ _MAX_LIST_ELEMENTS: Final = 3
 _KIND_LABELS: Mapping[FindingKind, str] = {
     "drifted": "differs from the recorded state",
     "undeclared": "was added outside the template",
+    "templateMismatch": "differs from the template",
     "changedSinceSnapshot": "changed since the snapshot",
     "deleted": "was deleted in AWS but is still in state",
     "closed": "is back in sync",
@@ -183,8 +184,12 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
         for e in stack.get("changedSinceSnapshot", [])
         for snapshot_path in e["paths"]
     }
+    mismatches = {
+        (e["logicalId"], c["path"]) for e in stack.get("templateMismatches", []) for c in e["changes"]
+    }
     groups: tuple[tuple[DriftKind, str], ...] = (
         ("drifted", "drifted"),
+        ("templateMismatch", "templateMismatches"),
         ("undeclared", "appeared"),
         ("deleted", "deleted"),
     )
@@ -192,6 +197,8 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
         for entry in stack.get(group, []):
             for change in entry.get("changes", [{"path": ""}]):
                 location = (entry["logicalId"], change["path"])
+                if kind == "drifted" and location in mismatches:
+                    continue  # A strict scan lists it in both groups.
                 severity, since = severities.get(location, {}), snapshot_times.get(location, "")
                 yield FindingRow(
                     account=account,

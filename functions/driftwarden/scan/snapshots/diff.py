@@ -1,112 +1,216 @@
-"""Compares unrecorded live values with the snapshot from an earlier scan."""
+"""Compares a resource with its snapshot from earlier scans."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Any
 
-from driftwarden.compare import ComparisonContext, compare
-from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import ABSENT, Change, Finding, Outcome, Path, SnapshotChange, StackState
-from driftwarden.scan.resource import ResourceScanResult, UndeclaredMode
-from driftwarden.scan.snapshots.document import ResourceSnapshot, StackSnapshot
-from driftwarden.scan.snapshots.hashing import SecretHasher, to_display_value, to_stored_value
+from driftwarden.compare import compare
+from driftwarden.core.model import (
+    ABSENT,
+    Change,
+    ChangeKind,
+    Finding,
+    Outcome,
+    Path,
+    ResourceState,
+    SnapshotChange,
+)
+from driftwarden.core.property_paths import get_value, is_within, overlaps, replace_value
+from driftwarden.resources.registry import select_reader
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.deployments import (
+    DeploymentChange,
+    describe_deployment,
+    identify_acceptance,
+    select_paths,
+)
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed, to_display_value
 from driftwarden.scan.snapshots.unrecorded import find_unrecorded_values
-from driftwarden.secrets import mask_changes
 from driftwarden.version import __version__
-
-MAX_RESOURCE_BYTES: Final = 200_000
-"""A resource whose values exceed this size as JSON is not captured."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SnapshotDiff:
-    """Findings extended with changes since the snapshot, in input order, and the snapshot to store."""
+class SnapshotDiffer:
+    """Compares the resources of one stack with their snapshots. `now` is ISO 8601, UTC."""
 
-    findings: tuple[Finding, ...]
-    snapshot: StackSnapshot
+    scanner: ResourceScanner
+    hasher: SecretHasher
+    now: str
+
+    def diff(
+        self, result: ResourceScanResult, stored: ResourceSnapshot | None
+    ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
+        """Return the result with the changes since the snapshot, and the snapshot to store.
+
+        Values stay as first captured, so a change is reported for as long as it persists. The resource is
+        read again if a deploy absorbed an edit, or to confirm a change in a batch response.
+        """
+        if result.resolved_baseline is None:
+            return result, None if result.finding.outcome is Outcome.DELETED else stored
+        record = self.scanner.state.records[result.record.logical_id]
+        encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
+        snapshot, deployment = self._follow_deployment(stored, result, encoder)
+        snapshot, deployment = _apply_acceptances(_discard_outdated(snapshot, record), deployment, record)
+        trusted = _restore_absorbed(deployment, result, encoder)
+        if trusted != record or (result.used_prefetch and self._find_changes(snapshot, result, encoder)):
+            result = self.scanner.scan_resource(trusted)
+        if result.live is None:
+            return result, stored
+        changes = [
+            *self._find_changes(snapshot, result, encoder),
+            *_find_hashed_changes(deployment, result, encoder),
+        ]
+        result = self._add_changes(result, changes, snapshot, deployment)
+        return result, _record_scan(snapshot, deployment, result, encoder)
+
+    def _follow_deployment(
+        self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
+    ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
+        old, etag = stored.deployment if stored else None, self.scanner.state.origin.etag
+        if stored and old and old.state_etag == etag:
+            return stored, old
+        new = describe_deployment(encoder, etag)
+        if stored is None or (old and old.identity != new.identity):
+            return ResourceSnapshot(captured_at=self.now, tool_version=__version__, values={}), new
+        contradicted = [*result.record.template_paths, *(change.path for change in result.finding.mismatches)]
+        return DeploymentChange(stored, old or new, new, encoder).apply(self.scanner.context, contradicted)
+
+    def _find_changes(
+        self, snapshot: ResourceSnapshot, result: ResourceScanResult, encoder: ValueEncoder
+    ) -> list[Change]:
+        """Return the changes to unrecorded values, in their stored form."""
+        before, current = (
+            snapshot.values,
+            _drop_new_keys(snapshot.values, _read_values(result, encoder.record)),
+        )
+        if current == before or (encoded := encoder.encode(current)) is None:
+            return []
+        record = replace(encoder.record, properties={}, observed=before)
+        comparison = compare(record, before, encoded, self.scanner.context)
+        return [
+            change
+            for change in (*comparison.changes, *comparison.undeclared)
+            # Without the key, a secret is missing from the encoded values although it is still there.
+            if not (is_hashed(change.state) and self._lacks_key_for(change))
+        ]
+
+    def _lacks_key_for(self, change: Change) -> bool:
+        return to_display_value(change.state) != change.state and self.hasher(b"") is None
+
+    def _add_changes(
+        self,
+        result: ResourceScanResult,
+        found: list[Change],
+        snapshot: ResourceSnapshot,
+        deployment: DeploymentSnapshot,
+    ) -> ResourceScanResult:
+        finding, mode = _mark_seen_mismatches(result.finding, snapshot), self.scanner.undeclared
+        reported = [change.path for change in finding.differences]
+        found = [change for change in found if mode != "ignore" and not overlaps(change.path, reported)]
+        changes = [replace(c, state=to_display_value(c.state), aws=to_display_value(c.aws)) for c in found]
+        if mode == "report":
+            finding = replace(finding, appeared=(*finding.appeared, *changes))
+        elif changes:
+            finding = replace(finding, outcome=Outcome.DRIFTED, changes=(*finding.changes, *changes))
+        values = {change.path: change.aws for change in found}
+        paths = [*values, *(path for path in reported if overlaps(path, deployment.absorbed_paths))]
+        entries = tuple(SnapshotChange(path=path, since=snapshot.captured_at) for path in paths)
+        return replace(result, finding=replace(finding, snapshot_changes=entries), snapshot_values=values)
 
 
-def diff_snapshot(
-    snapshot: StackSnapshot | None,
-    state: StackState,
-    results: Iterable[ResourceScanResult],
-    *,
-    context: ComparisonContext,
-    undeclared: UndeclaredMode,
-    hasher: SecretHasher,
-    now: str,
-) -> SnapshotDiff:
-    """Compare scan results with the snapshot and build the updated snapshot.
+def _discard_outdated(snapshot: ResourceSnapshot, record: ResourceState) -> ResourceSnapshot:
+    """After an upgrade, readers may convert differently. Keep only open findings and unconverted fields."""
+    if snapshot.tool_version == __version__:
+        return snapshot
+    unconverted = select_reader(record).non_schema_fields if snapshot.deployment else {}
+    values = select_paths(snapshot.values, [*snapshot.changed_paths, *((name,) for name in unconverted)])
+    return snapshot.model_copy(update={"values": values, "tool_version": __version__})
 
-    A snapshot from another deployment is discarded. Resources that were not read keep their entries. Values
-    stay as first captured, so a change is reported for as long as it persists.
-    """
-    previous = snapshot.resources if snapshot and snapshot.state_etag == state.origin.etag else {}
-    same_tool = snapshot is not None and snapshot.tool == __version__
-    findings: list[Finding] = []
-    resources = dict(previous)
-    for result in results:
-        finding, record = result.finding, result.record
-        before = previous.get(record.logical_id)
-        values = _capture_values(result, hasher)
-        if values is not None:
-            changes = _find_changes(before, values, result, context)
-            finding = _add_changes(finding, changes, before.since if before else "", undeclared)
-            resources[record.logical_id] = _update_snapshot(before, values, changes, now, same_tool=same_tool)
-        findings.append(finding)
-    after = StackSnapshot(
-        tool=__version__,
-        stack=state.ref.name,
-        region=state.ref.region,
-        state_etag=state.origin.etag,
-        key=snapshot.key if snapshot else "",
-        resources=resources,
+
+def _apply_acceptances(
+    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, record: ResourceState
+) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
+    """Expect the values that were accepted since the last scan."""
+    for acceptance in record.acceptances:
+        key, path = identify_acceptance(acceptance), acceptance.path
+        if acceptance.target == "addition" or key in (*deployment.acceptances, *deployment.ended_acceptances):
+            continue
+        update: dict[str, Any] = {"acceptances": {**deployment.acceptances, key: str(path[0])}}
+        if overlaps(path, deployment.absorbed_paths):
+            update["observed"] = replace_value(deployment.observed, path, acceptance.value)
+            update["absorbed_paths"] = tuple(p for p in deployment.absorbed_paths if not is_within(p, [path]))
+        deployment = deployment.model_copy(update=update)
+        if acceptance.target == "snapshot":
+            values = find_unrecorded_values(record, replace_value(snapshot.values, path, acceptance.value))
+            snapshot = snapshot.model_copy(update={"values": values})
+    return snapshot, deployment
+
+
+def _restore_absorbed(
+    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
+) -> ResourceState:
+    """Return the resource's state as it would be if no deploy had absorbed an edit."""
+    record, observed = encoder.record, encoder.record.observed
+    for path in deployment.absorbed_paths:
+        value = get_value(deployment.observed, path)
+        # A hash cannot be restored. `_find_hashed_changes` compares it instead.
+        observed = replace_value(observed, path, get_value(result.live, path) if is_hashed(value) else value)
+    current = (a for a in record.acceptances if identify_acceptance(a) not in deployment.ended_acceptances)
+    return replace(record, observed=observed, acceptances=tuple(current))
+
+
+def _find_hashed_changes(
+    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
+) -> Iterator[Change]:
+    for path in deployment.absorbed_paths:
+        stored = get_value(deployment.observed, path)
+        if isinstance(stored, str) and is_hashed(stored):
+            current = encoder.hash_like(stored, get_value(result.live, path))
+            if current not in (None, stored):
+                yield Change(path=path, state=stored, aws=current)
+
+
+def _mark_seen_mismatches(finding: Finding, snapshot: ResourceSnapshot) -> Finding:
+    def mark(change: Change) -> Change:
+        is_mismatch = change.kind is ChangeKind.TEMPLATE_MISMATCH
+        return replace(change, seen_as_drift=is_mismatch and overlaps(change.path, snapshot.changed_paths))
+
+    return replace(
+        finding, changes=tuple(map(mark, finding.changes)), mismatches=tuple(map(mark, finding.mismatches))
     )
-    return SnapshotDiff(findings=tuple(findings), snapshot=after)
 
 
-def _capture_values(result: ResourceScanResult, hasher: SecretHasher) -> dict[str, Any] | None:
-    """Return the unrecorded values with secrets hashed, or None if unread or too large."""
-    record, baseline, read_context = result.record, result.resolved_baseline, result.read_context
-    if result.live is None or baseline is None or read_context is None:
-        return None
-    extra_fields = {
-        name: read_context.get(path) for name, path in read_context.spec.non_schema_fields.items()
-    }
-    present_fields = {name: value for name, value in extra_fields.items() if value is not ABSENT}
-    live_values = find_unrecorded_values(record, {**result.live, **present_fields})
-    values: dict[str, Any] = {}
-    for name, value in live_values.items():
-        (change,) = mask_changes((Change(path=(name,), aws=value),), baseline, record)
-        stored = to_stored_value(value, change.aws if change.path == (name,) else ABSENT, hasher)
-        if stored is not ABSENT:
-            values[name] = stored
-    return values if len(dumps(values)) <= MAX_RESOURCE_BYTES else None
-
-
-def _find_changes(
-    before: ResourceSnapshot | None,
-    values: Mapping[str, Any],
+def _record_scan(
+    snapshot: ResourceSnapshot,
+    deployment: DeploymentSnapshot,
     result: ResourceScanResult,
-    context: ComparisonContext,
-) -> tuple[Change, ...]:
-    """Return the changes since the snapshot that the finding does not already report."""
-    if before is None:
-        return ()
-    current = _drop_new_keys(before.values, values)
-    if current == before.values:
-        return ()
-    snapshot_record = replace(result.record, properties={}, observed=before.values)
-    comparison = compare(snapshot_record, before.values, current, context)
-    finding = result.finding
-    reported_paths = [change.path for change in (*finding.changes, *finding.appeared)]
-    return tuple(
-        Change(path=change.path, state=to_display_value(change.state), aws=to_display_value(change.aws))
-        for change in (*comparison.changes, *comparison.undeclared)
-        if not any(_overlaps(change.path, path) for path in reported_paths)
+    encoder: ValueEncoder,
+) -> ResourceSnapshot:
+    """Add the drifted paths, and the values that are seen for the first time and are not findings."""
+    changed: list[Path] = [
+        encoder.baseline.redactor.redact_path(change.path)
+        for change in result.finding.differences
+        if change.kind is ChangeKind.PROPERTY or change.seen_as_drift
+    ]
+    values = _read_values(result, encoder.record)
+    for path in changed:
+        values = replace_value(values, path, ABSENT)
+    if values != snapshot.values:
+        values = _merge_values(encoder.encode(values) or {}, snapshot.values)
+    return snapshot.model_copy(
+        update={"values": values, "changed_paths": tuple(changed), "deployment": deployment}
     )
+
+
+def _read_values(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
+    """Return the live values that the state does not record, including secrets."""
+    read = result.read_context
+    fields = {name: read.get(path) for name, path in read.spec.non_schema_fields.items()} if read else {}
+    present = {name: value for name, value in fields.items() if value is not ABSENT}
+    return find_unrecorded_values(record, {**(result.live or {}), **present})
 
 
 def _drop_new_keys(stored: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
@@ -120,50 +224,6 @@ def _drop_new_keys(stored: Mapping[str, Any], values: Mapping[str, Any]) -> dict
     }
 
 
-def _add_changes(
-    finding: Finding, changes: tuple[Change, ...], since: str, undeclared: UndeclaredMode
-) -> Finding:
-    if not changes or undeclared == "ignore":
-        return finding
-    snapshot_changes = tuple(SnapshotChange(path=change.path, since=since) for change in changes)
-    if undeclared == "report":
-        return replace(finding, appeared=(*finding.appeared, *changes), snapshot_changes=snapshot_changes)
-    return replace(
-        finding,
-        outcome=Outcome.DRIFTED,
-        changes=(*finding.changes, *changes),
-        snapshot_changes=snapshot_changes,
-    )
-
-
-def _update_snapshot(
-    before: ResourceSnapshot | None,
-    values: Mapping[str, Any],
-    changes: Iterable[Change],
-    now: str,
-    *,
-    same_tool: bool,
-) -> ResourceSnapshot:
-    """Add newly seen keys to a resource's snapshot.
-
-    Another tool version may read values differently, so after an upgrade only the values already reported as
-    changed are kept.
-    """
-    paths = [list(change.path) for change in changes]
-    if before is None:
-        older: Mapping[str, Any] = {}
-    elif same_tool:
-        older = before.values
-    else:
-        older = _select_paths(before.values, [tuple(path) for path in before.moved])
-        paths = before.moved
-    return ResourceSnapshot(
-        since=before.since if before and (older or not values) else now,
-        values=_merge_values(values, older),
-        moved=paths,
-    )
-
-
 def _merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
     """Merge recursively. Old values win, and empty old maps stay empty."""
     return {
@@ -175,20 +235,3 @@ def _merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, A
             for name, value in old.items()
         },
     }
-
-
-def _select_paths(values: Mapping[str, Any], paths: Iterable[Path]) -> dict[str, Any]:
-    wanted = tuple(paths)
-    selected: dict[str, Any] = {}
-    for name, value in values.items():
-        below = [path[1:] for path in wanted if path[:1] == (name,)]
-        if () in below or (below and not isinstance(value, Mapping)):
-            selected[name] = value
-        elif below:
-            selected[name] = _select_paths(value, below)
-    return selected
-
-
-def _overlaps(first: Path, second: Path) -> bool:
-    shared = min(len(first), len(second))
-    return first[:shared] == second[:shared]

@@ -6,10 +6,12 @@ import hashlib
 import hmac
 import json
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any, Final, TypeAlias
 
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, Change, Properties, ResourceState
+from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.references import MASK
 
 SecretHasher: TypeAlias = Callable[[bytes], str | None]
@@ -17,6 +19,9 @@ SecretHasher: TypeAlias = Callable[[bytes], str | None]
 
 MAX_VALUE_BYTES: Final = 2_000
 """Values whose JSON exceeds this size are stored as a SHA-256 hash."""
+
+MAX_RESOURCE_BYTES: Final = 200_000
+"""A resource whose values exceed this size as JSON is not captured."""
 
 _HMAC_PREFIX: Final = "sealed:hmac-sha256:"
 _HASH_PREFIX: Final = "sha256:"
@@ -27,27 +32,55 @@ def create_hasher(key: bytes) -> SecretHasher:
     return lambda value: _HMAC_PREFIX + hmac.new(key, value, "sha256").hexdigest()
 
 
-def to_stored_value(value: Any, masked: Any, hasher: SecretHasher) -> Any:
-    """Convert a live value to its snapshot form, hashing each leaf that a report would mask.
+@dataclass(frozen=True, slots=True)
+class ValueEncoder:
+    """Converts one resource's values to their snapshot form."""
 
-    Args:
-        value: The live value.
-        masked: The same value as a report would show it.
-        hasher: Hashes secret leaves.
+    record: ResourceState
+    baseline: ResolvedBaseline
+    hasher: SecretHasher
 
-    Returns:
-        The value to store, or `ABSENT` for a secret that cannot be hashed.
-    """
-    if isinstance(value, Mapping) and isinstance(masked, Mapping) and value.keys() == masked.keys():
-        fields = {name: to_stored_value(item, masked[name], hasher) for name, item in value.items()}
-        return {name: item for name, item in fields.items() if item is not ABSENT}
-    text = dumps(value)
-    if to_json_value(value) != to_json_value(masked) or MASK.encode() in text:
-        digest = hasher(json.dumps(to_json_value(value), sort_keys=True).encode())
-        return ABSENT if digest is None else digest
-    if len(text) > MAX_VALUE_BYTES:
-        return _HASH_PREFIX + hashlib.sha256(text).hexdigest()
-    return to_json_value(value)
+    def encode(self, values: Properties, *, restorable: bool = False) -> dict[str, Any] | None:
+        """Hash each leaf that a report would mask. Return None if the result is too large.
+
+        By default, long values are hashed too, and secrets are omitted if there is no key. With `restorable`,
+        long values are kept so that a revert can write them, and such secrets become the mask.
+        """
+        encoded = {}
+        for name, value in values.items():
+            (change,) = mask_changes((Change(path=(name,), aws=value),), self.baseline, self.record)
+            if change.path == (name,) and (item := self._encode(value, change.aws, restorable)) is not ABSENT:
+                encoded[name] = item
+        return encoded if len(dumps(encoded)) <= MAX_RESOURCE_BYTES else None
+
+    def hash_like(self, stored: str, value: Any) -> str | None:
+        """Hash a value for comparison with the hash `stored`. Return None if that is impossible."""
+        if stored.startswith(_HMAC_PREFIX):
+            return self._hash_secret(value)
+        return None if stored == MASK else _hash_long_value(value)
+
+    def _encode(self, value: Any, masked: Any, restorable: bool) -> Any:
+        if isinstance(value, Mapping) and isinstance(masked, Mapping) and value.keys() == masked.keys():
+            fields = {name: self._encode(item, masked[name], restorable) for name, item in value.items()}
+            return {name: item for name, item in fields.items() if item is not ABSENT}
+        text = dumps(value)
+        if to_json_value(value) != to_json_value(masked) or MASK.encode() in text:
+            return self._hash_secret(value) or (MASK if restorable else ABSENT)
+        return to_json_value(value) if restorable or len(text) <= MAX_VALUE_BYTES else _hash_long_value(value)
+
+    def _hash_secret(self, value: Any) -> str | None:
+        return self.hasher(json.dumps(to_json_value(value), sort_keys=True).encode())
+
+
+def _hash_long_value(value: Any) -> str:
+    return _HASH_PREFIX + hashlib.sha256(dumps(value)).hexdigest()
+
+
+def is_hashed(value: Any) -> bool:
+    """Return whether a stored value is or contains a hash or a mask, which must never be written to AWS."""
+    if isinstance(value, Mapping):
+        return any(map(is_hashed, value.values()))
+    return isinstance(value, str) and (value == MASK or value.startswith((_HMAC_PREFIX, _HASH_PREFIX)))
 
 
 def to_display_value(value: Any) -> Any:

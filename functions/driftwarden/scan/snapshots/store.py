@@ -15,12 +15,12 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Finding, StackId, StackReport
+from driftwarden.core.model import StackId, StackReport
 from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.snapshots.diff import diff_snapshot
+from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
 
@@ -46,31 +46,34 @@ class SnapshotStore:
         self._data_key = ""
         self.problem = ""
 
-    def compare(self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]) -> Sequence[Finding]:
-        """Compare scan results with the stored snapshot.
-
-        Returns:
-            One finding per result, including changes since the snapshot. If S3 or KMS fails, the findings are
-            unchanged and `problem` is set.
-        """
-        findings = [result.finding for result in results]
-        self._scanned_ids = frozenset(finding.logical_id for finding in findings)
+    def compare(
+        self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
+    ) -> Sequence[ResourceScanResult]:
+        """Add the changes since the stored snapshot. If S3 or KMS fails, set `problem` instead."""
+        state = scanner.state
+        self._scanned_ids = frozenset(result.record.logical_id for result in results)
         try:
             self._load(scanner)
-            diff = diff_snapshot(
-                self._before,
-                scanner.state,
-                results,
-                context=scanner.context,
-                undeclared=scanner.undeclared,
-                hasher=self._hash_secret,
-                now=format_timestamp(datetime.now(UTC)),
+            stored = self._before.resources if self._before else {}
+            differ = SnapshotDiffer(
+                scanner=scanner, hasher=self._hash_secret, now=format_timestamp(datetime.now(UTC))
             )
+            diffs = [differ.diff(result, stored.get(result.record.logical_id)) for result in results]
         except PublishError as error:
             self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
-            return findings
-        self._after = diff.snapshot.model_copy(update={"key": self._data_key or diff.snapshot.key})
-        return diff.findings
+            return results
+        resources = {**stored, **{result.record.logical_id: snapshot for result, snapshot in diffs}}
+        self._after = StackSnapshot(
+            stack=state.ref.name,
+            region=state.ref.region,
+            encrypted_key=self._data_key or (self._before.encrypted_key if self._before else ""),
+            resources={
+                name: snapshot
+                for name, snapshot in resources.items()
+                if snapshot and (name in state.records or state.unreadable)
+            },
+        )
+        return [result for result, _ in diffs]
 
     def add_warning(self, report: StackReport) -> StackReport:
         """Return the report with a warning added if the snapshot could not be compared."""
@@ -81,8 +84,7 @@ class SnapshotStore:
     def save(self) -> None:
         """Save the snapshot if it changed, merging with concurrent writers such as other shards.
 
-        If the stored snapshot has a different state ETag, tool version or key, the update is left to the next
-        scan.
+        If the stored snapshot has a different key, the update is left to the next scan.
 
         Raises:
             PublishError: An S3 request failed.
@@ -99,14 +101,12 @@ class SnapshotStore:
 
     def _merge_into(self, remote: StackSnapshot) -> StackSnapshot | None:
         local = self._after
-        if local is None or (remote.state_etag, remote.tool) != (local.state_etag, local.tool):
+        if local is None or len({remote.encrypted_key, local.encrypted_key} - {""}) > 1:
             return None
-        if remote.key and local.key and remote.key != local.key:
-            return None
-        scanned = {name: resource for name, resource in local.resources.items() if name in self._scanned_ids}
-        return remote.model_copy(
-            update={"key": remote.key or local.key, "resources": {**remote.resources, **scanned}}
-        )
+        resources = {name: item for name, item in remote.resources.items() if name not in self._scanned_ids}
+        resources |= {name: item for name, item in local.resources.items() if name in self._scanned_ids}
+        key = remote.encrypted_key or local.encrypted_key
+        return remote.model_copy(update={"encrypted_key": key, "resources": resources})
 
     def _load(self, scanner: ResourceScanner) -> None:
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
@@ -119,7 +119,7 @@ class SnapshotStore:
     @cached_property
     def _hasher(self) -> SecretHasher | None:
         """The secret hasher, created on first use because most stacks need no KMS call."""
-        encrypted_key = self._before.key if self._before else ""
+        encrypted_key = self._before.encrypted_key if self._before else ""
         if self._kms_key is None:
             if encrypted_key:
                 raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
@@ -137,7 +137,9 @@ class SnapshotStore:
 
     def _generate_data_key(self) -> bytes:
         response = self._kms.generate_data_key(
-            KeyId=self._kms_key, NumberOfBytes=_KEY_BYTES, EncryptionContext=self._encryption_context
+            KeyId=self._kms_key,
+            NumberOfBytes=_KEY_BYTES,
+            EncryptionContext=build_encryption_context(self._stack),
         )
         self._data_key = b64encode(response["CiphertextBlob"]).decode()
         return bytes(response["Plaintext"])
@@ -146,7 +148,7 @@ class SnapshotStore:
         response = self._kms.decrypt(
             KeyId=self._kms_key,
             CiphertextBlob=b64decode(encrypted_key),
-            EncryptionContext=self._encryption_context,
+            EncryptionContext=build_encryption_context(self._stack),
         )
         return bytes(response["Plaintext"])
 
@@ -154,16 +156,10 @@ class SnapshotStore:
     def _kms(self) -> Any:
         return self._clients.retrying_client("kms")
 
-    @property
-    def _encryption_context(self) -> dict[str, str]:
-        """The context that limits KMS access to snapshot keys, excluding the bucket's objects."""
-        stack = self._stack
-        return {
-            "driftwarden": "memory",
-            "account": stack.account,
-            "region": stack.region,
-            "stack": stack.name,
-        }
+
+def build_encryption_context(stack: StackId) -> dict[str, str]:
+    """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
+    return {"driftwarden": "memory", "account": stack.account, "region": stack.region, "stack": stack.name}
 
 
 def _parse_snapshot(stored: VersionedObject) -> StackSnapshot | None:

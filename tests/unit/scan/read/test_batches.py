@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -16,13 +15,13 @@ from driftwarden.core.model import (
     Finding,
     Outcome,
     ResourceState,
-    SnapshotChange,
     StackRef,
     StackState,
     StateOrigin,
 )
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.stack import scan_stacks
+from driftwarden.scan.snapshots.diff import SnapshotDiffer
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 
 REGION = "eu-west-1"
 NAMES = ("/a", "/b", "/c")
@@ -74,10 +73,12 @@ def aws(monkeypatch: pytest.MonkeyPatch) -> FakeSsm:
 
 @pytest.fixture
 def run_scan(aws: FakeSsm) -> Callable[..., dict[str, Finding]]:
-    def run(recall: Any = None) -> dict[str, Finding]:
+    def run(compare_snapshot: Any = None) -> dict[str, Finding]:
         clients = Clients(region=REGION)
         clients.__dict__["account_id"] = "123456789012"
-        (report,) = scan_stacks([_make_state()], clients, compare_snapshot=recall)
+        (report,) = scan_stacks(
+            [_make_state()], clients, settings=ScanSettings(compare_snapshot=compare_snapshot)
+        )
         return {finding.logical_id: finding for finding in report.findings}
 
     return run
@@ -148,18 +149,16 @@ def test_malformed_batch_falls_back_to_direct_reads(
 
 
 def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any) -> None:
-    requested: list[list[bool]] = []
+    def compare_snapshot(
+        scanner: ResourceScanner, results: Sequence[ResourceScanResult]
+    ) -> list[ResourceScanResult]:
+        differ = SnapshotDiffer(scanner=scanner, hasher=lambda _: None, now="2025-01-31T08:15:00Z")
+        snapshots = [differ.diff(result, None)[1] for result in results]
+        assert snapshots[1] is not None
+        snapshots[1].values["Description"] = "earlier"
+        compared = [result for result, _ in map(differ.diff, results, snapshots)]
+        assert [result.used_prefetch for result in compared] == [True, False, True]
+        return compared
 
-    def recall(_: ResourceScanner, examinations: Sequence[ResourceScanResult]) -> list[Finding]:
-        requested.append([examination.used_prefetch for examination in examinations])
-        moved: dict[str, Any] = {"snapshot_changes": (SnapshotChange(path=("Tier",), since=""),)}
-        return [
-            replace(examination.finding, **moved)
-            if examination.record.logical_id == "/b"
-            else examination.finding
-            for examination in examinations
-        ]
-
-    assert _get_outcomes(run_scan(recall)) == [Outcome.CLEAN] * 3
-    assert requested == [[True, True, True], [True, False, True]]
+    assert _get_outcomes(run_scan(compare_snapshot)) == [Outcome.CLEAN] * 3
     assert aws.calls["GetParameter"] == 1

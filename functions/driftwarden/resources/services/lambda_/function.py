@@ -281,6 +281,7 @@ FUNCTION = ParentType(
         "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),
     },
     non_schema_fields={"CodeSha256": "main.CodeSha256"},
+    derived_from={"CodeSha256": ("Code",), "RuntimeManagementConfig": ("Runtime",)},
     writes=(
         _FUNCTION_CONFIGURATION,
         _FUNCTION_RECURSION_CONFIG,

@@ -1,0 +1,43 @@
+"""Find the snapshots and histories that a deployment's scanners store."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cache
+
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.fleet.deployment import find_deployment
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
+from driftwarden.scan.stack import ScanSettings
+
+
+def require_reports_bucket(session: CommandSession, name: str | None, deployment: str) -> ReportBucket:
+    """Return the bucket `name`, or else the deployment's. Raises ConfigurationError if there is none."""
+    if name:
+        return ReportBucket(session.clients, name)
+    try:
+        return find_deployment(session.clients, deployment).reports
+    except ConfigurationError as error:
+        raise ConfigurationError(f"{error} You can also pass --reports-bucket.") from error
+
+
+def find_reports_bucket(session: CommandSession, name: str | None, deployment: str) -> ReportBucket | None:
+    """Like `require_reports_bucket`, but warn and return None if there is no bucket."""
+    try:
+        return require_reports_bucket(session, name, deployment)
+    except ConfigurationError as error:
+        session.out.warn(f"no snapshots or history found. {NOT_CHECKED} {error}")
+        return None
+
+
+def add_snapshots(
+    session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None
+) -> ScanSettings:
+    """Return settings that also compare with the snapshots in `bucket`."""
+    if bucket is None:
+        return settings
+    # Remediation compares a stack several times; the cache prints each warning once.
+    reader = SnapshotReader(bucket=bucket, warn=cache(session.out.warn), key_clients=session.clients)
+    return replace(settings, compare_snapshot=reader.compare)

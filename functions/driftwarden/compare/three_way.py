@@ -1,0 +1,130 @@
+"""Find the paths at which captured or live properties contradict the template."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import reduce
+from typing import Any
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
+from driftwarden.compare.template import mark_unknown_values
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.schema import SchemaPath
+
+
+def align_template(record: ResourceState, template: Properties, capture: Properties) -> dict[str, Any]:
+    """Return the template with its implied values, and its documents named and parsed as in the capture.
+
+    A finding then keeps its path when a deploy turns it from drift into a template mismatch.
+    """
+    spec = get_declaration(record.resource_type)
+    alternates = get_root_context(record.resource_type).rules.alternates
+    aligned = dict(spec.implied) if spec else {}
+    for declared_name, value in template.items():
+        name, alternate = declared_name, alternates.get(declared_name, "")
+        if name not in capture and isinstance(capture.get(alternate), Mapping):
+            name = alternate
+        aligned[name] = try_parse_json(value) if isinstance(capture.get(name), Mapping) else value
+    return aligned
+
+
+def find_contradictions(
+    record: ResourceState, template: Properties, actual: Properties, context: ComparisonContext
+) -> list[Path]:
+    """Return the declared paths at which `actual` differs in meaning from the resolved `template`.
+
+    Only properties that cdkd captured count, because `compare` checks the others against the template anyway.
+    An extra entry in a declared map, such as an environment variable, is a contradiction too.
+    """
+    names = {name for name in template.keys() & record.baseline.keys() if template[name] != actual.get(name)}
+    if not names:
+        return []
+    # Undeclared attachments and policies are left out, so that no other stack is loaded to explain them.
+    shared = {pattern[0] for pattern in get_type_rules(record.resource_type).owned_by}
+    relevant = {
+        name: value
+        for name, value in actual.items()
+        if name in template or not (name in shared or is_policy(try_parse_json(value)))
+    }
+    expected = mark_unknown_values(template)
+    changes = compare(
+        replace(record, observed=None), expected, mark_unknown_values(relevant), context
+    ).changes
+    paths = [change.path for change in changes if not _has_intrinsic(change.state)]
+    return [path for path in (*paths, *_iter_extra_entries(record, expected, actual)) if path[0] in names]
+
+
+def drop_uncaptured_fields(
+    record: ResourceState, template: Properties, capture: Properties, live: Properties
+) -> dict[str, Any]:
+    """Return the template without the nested fields that Driftwarden reads and cdkd does not capture."""
+    root, kept = get_root_context(record.resource_type), dict(template)
+    for name in template.keys() & capture.keys() & live.keys():
+        if capture[name] != live[name]:
+            prop = root.get_child(name)
+            captured, read = (set(_iter_fields(prop, side[name])) for side in (capture, live))
+            if captured < read:
+                kept[name] = _drop_fields(prop, template[name], read - captured)
+    return kept
+
+
+def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
+    """Return the longest prefix of `path` at which the template's value can replace the captured one."""
+    for depth, step in enumerate(path):
+        if not (isinstance(template, Mapping) and isinstance(capture, Mapping)):
+            return path[:depth]
+        spellings = {name for name in (*template, *capture) if name.lower() == str(step).lower()}
+        if depth and spellings != {step}:
+            return path[:depth]
+        template, capture = template.get(step, ABSENT), capture.get(step, ABSENT)
+    return path
+
+
+def _iter_extra_entries(record: ResourceState, template: Properties, actual: Properties) -> Iterator[Path]:
+    """Yield the undeclared entries of the declared maps that AWS never adds to."""
+    root = get_root_context(record.resource_type)
+    for path in sorted(root.rules.never_defaulted):
+        declared, entries = get_value(template, path), get_value(actual, path)
+        are_maps = isinstance(declared, Mapping) and isinstance(entries, Mapping)
+        if are_maps and reduce(PropertyContext.get_child, path, root).shape.is_map:
+            yield from ((*path, name) for name in entries if name not in declared)
+
+
+def _has_intrinsic(value: Any) -> bool:
+    """Detect an unresolved intrinsic function, which `cdkd import` can leave in the state."""
+    if isinstance(value, Mapping):
+        is_function = len(value) == 1 and all(name == "Ref" or name.startswith("Fn::") for name in value)
+        return is_function or any(map(_has_intrinsic, value.values()))
+    return isinstance(value, list) and any(map(_has_intrinsic, value))
+
+
+def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[SchemaPath]:
+    """Yield the schema fields that have a value. Documents and maps are always captured whole."""
+    if isinstance(value, list):
+        for item in value:
+            yield from _iter_fields(prop.element, item)
+    elif isinstance(value, Mapping) and prop.shape.properties and not is_policy(value):
+        for name, item in value.items():
+            child = prop.get_child(name)
+            yield child.pattern
+            yield from _iter_fields(child, item)
+
+
+def _drop_fields(prop: PropertyContext, value: Any, dropped: set[SchemaPath]) -> Any:
+    if isinstance(value, list):
+        return [_drop_fields(prop.element, item, dropped) for item in value]
+    if not isinstance(value, Mapping):
+        return value
+    children = {name: prop.get_child(name) for name in value}
+    return {
+        name: _drop_fields(child, value[name], dropped)
+        for name, child in children.items()
+        if child.pattern not in dropped
+    }

@@ -1,0 +1,214 @@
+"""Carries a resource's snapshot across deploys and acceptances.
+
+cdkd captures all properties again when it updates a resource, including edits that the deploy did not make.
+Such an absorbed edit is a difference between two captures that no change to the template explains.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.snapshots.unrecorded import find_unrecorded_values
+from driftwarden.secrets import MASK
+from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.credentials import mask_credentials
+
+
+def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSnapshot:
+    """Describe the encoder's resource as the state has it, trusting the whole capture."""
+    record = encoder.record
+    sources = {name for names in _get_derivations(record).values() for name in names}
+    # A digest of a password could be guessed offline. Sources, such as code, must show every change.
+    declarations = {
+        name: _hash(
+            value
+            if name in sources
+            else mask_credentials(value, (name,), record.resource_type, lambda _: MASK)
+        )
+        for name, value in record.properties.items()
+    }
+    create_only = get_type_rules(record.resource_type).create_only
+    immutable = {name: digest for name, digest in declarations.items() if (name,) in create_only}
+    aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
+    captured = {n: value for n, value in record.baseline.items() if n in declarations or n not in aliases}
+    undeclared = _drop_declared(captured, record.properties)
+    return DeploymentSnapshot(
+        state_etag=state_etag,
+        identity=_hash([record.resource_type, record.physical_id, immutable]),
+        declarations=declarations,
+        observed=None if record.observed is None else encoder.encode(undeclared, restorable=True),
+    )
+
+
+def identify_acceptance(acceptance: Acceptance) -> str:
+    """Return a stable id for an acceptance."""
+    return _hash([acceptance.path, acceptance.accepted_at, repr(acceptance.value)])
+
+
+def select_paths(values: Properties, paths: Sequence[Path]) -> dict[str, Any]:
+    """Return only the values at `paths`."""
+    selected: dict[str, Any] = {}
+    for name, value in values.items():
+        below = [path[1:] for path in paths if path[0] == name]
+        if () in below or (below and not isinstance(value, Mapping)):
+            selected[name] = value
+        elif below:
+            selected[name] = select_paths(value, below)
+    return selected
+
+
+class DeploymentChange:
+    """The step from the deployment that a snapshot describes to the current one, for one resource."""
+
+    def __init__(
+        self,
+        snapshot: ResourceSnapshot,
+        old: DeploymentSnapshot,
+        new: DeploymentSnapshot,
+        encoder: ValueEncoder,
+    ) -> None:
+        self._snapshot, self._old, self._new = snapshot, old, new
+        self._encoder = encoder
+        self._record = record = encoder.record
+        redeclared = {name for name, _ in old.declarations.items() ^ new.declarations.items()}
+        derived = {name for name, sources in _get_derivations(record).items() if redeclared & set(sources)}
+        aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
+        self._reset = redeclared | derived | aliases
+        spec = get_declaration(record.resource_type)
+        # The deploy wrote these values, so they end even a finding that is open.
+        self._rewritten = (old.declarations.keys() - new.declarations.keys()) | (
+            derived & set(spec.non_schema_fields if spec else ())
+        )
+
+    def apply(
+        self, context: ComparisonContext, contradicted: Sequence[Path]
+    ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
+        """Return what remains valid after the deploy. The template decides at the `contradicted` paths."""
+        absorbed = self._find_absorbed(context, contradicted)
+        observed = self._new.observed
+        for path, value in absorbed.items():
+            observed = replace_value(observed, path, value)
+        current = set(map(identify_acceptance, self._record.acceptances))
+        applied = self._old.acceptances
+        ended = [key for key, name in applied.items() if key not in current and name in self._reset]
+        deployment = self._new.model_copy(
+            update={
+                "observed": observed,
+                "absorbed_paths": tuple(absorbed),
+                "acceptances": {key: name for key, name in applied.items() if key not in ended},
+                "ended_acceptances": (*self._old.ended_acceptances, *ended),
+            }
+        )
+        values = self._snapshot.values
+        paths = [*((name,) for name in values if name not in self._reset), *self._snapshot.changed_paths]
+        kept = select_paths(values, [path for path in paths if not self._is_reset(path)])
+        return self._snapshot.model_copy(
+            update={"values": find_unrecorded_values(self._record, kept)}
+        ), deployment
+
+    def _is_open(self, path: Path) -> bool:
+        return overlaps(path, self._snapshot.changed_paths)
+
+    def _is_declared(self, path: Path) -> bool:
+        return get_value(self._record.properties, path) is not ABSENT
+
+    def _is_reset(self, path: Path) -> bool:
+        if path[0] not in self._reset:
+            return False
+        return path[0] in self._rewritten or self._is_declared(path) or not self._is_open(path)
+
+    def _find_absorbed(self, context: ComparisonContext, contradicted: Sequence[Path]) -> dict[Path, Any]:
+        """Return the earlier value at each path where the new capture absorbed an edit."""
+        capture = self._record.baseline
+        hashed, plain, earlier = {}, {}, capture
+        for path in self._list_candidates():
+            if self._is_reset(path) or overlaps(path, contradicted):
+                continue
+            value = self._get_earlier_value(path)
+            if not is_hashed(value):
+                plain[path], earlier = value, replace_value(earlier, path, value)
+            elif self._has_hashed_value_changed(path, value):
+                hashed[path] = value
+        if not plain:
+            return hashed
+        result = compare(replace(self._record, observed=earlier), earlier, capture, context)
+        differing = [change.path for change in (*result.changes, *result.undeclared)]
+        return hashed | {path: value for path, value in plain.items() if overlaps(path, differing)}
+
+    def _list_candidates(self) -> list[Path]:
+        if self._new.observed is None:
+            return []
+        if self._old.observed is not None:
+            return list(_iter_differences(self._old.observed, self._new.observed, ()))
+        # This is the first capture, so only what a scan has seen is known.
+        values = self._snapshot.values
+        return [
+            path
+            for path in _iter_differences(values, self._new.observed, ())
+            if get_value(self._new.observed, path) is not ABSENT
+            and (self._is_open(path) or get_value(values, path) is not ABSENT)
+        ]
+
+    def _get_earlier_value(self, path: Path) -> Any:
+        value = get_value(self._old.observed, path)
+        if value is ABSENT:
+            value = get_value(self._snapshot.values, path)
+        if value is ABSENT and self._is_declared(path):
+            declared = self._encoder.encode(select_paths(self._record.properties, [path]), restorable=True)
+            value = get_value(declared, path)
+        is_shared = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
+        if not is_shared or self._is_open(path) or value is ABSENT or not value:
+            return value
+        # The deploy may have changed or deleted the resource that attached the earlier value.
+        captured = get_value(self._new.observed, path)
+        if isinstance(value, list) and isinstance(captured, list):
+            return [item for item in value if item in captured]
+        return captured
+
+    def _has_hashed_value_changed(self, path: Path, stored: Any) -> bool:
+        if not isinstance(stored, str) or self._is_declared(path):
+            return False
+        return self._encoder.hash_like(stored, get_value(self._record.baseline, path)) not in (None, stored)
+
+
+def _get_derivations(record: ResourceState) -> Mapping[str, tuple[str, ...]]:
+    spec = get_declaration(record.resource_type)
+    return spec.derived_from if spec else {}
+
+
+def _drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]:
+    """Drop the values that the template determines. A list of objects can have undeclared fields."""
+    remaining = {}
+    declared_names = {name.lower() for name in declared}
+    for name, value in captured.items():
+        template = declared.get(name)
+        if isinstance(value, Mapping) and isinstance(template, Mapping):
+            remaining[name] = _drop_declared(value, template)
+        elif name.lower() not in declared_names or (
+            isinstance(template, list) and value != template and any(isinstance(i, Mapping) for i in template)
+        ):
+            remaining[name] = value
+    return remaining
+
+
+def _iter_differences(old: Any, new: Any, path: Path) -> Iterator[Path]:
+    if isinstance(old, Mapping) and isinstance(new, Mapping):
+        for name in {**old, **new}:
+            yield from _iter_differences(old.get(name, ABSENT), new.get(name, ABSENT), (*path, name))
+    elif old != new:
+        yield path
+
+
+def _hash(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
