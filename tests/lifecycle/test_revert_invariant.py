@@ -1,0 +1,182 @@
+"""For every writable type, a revert changes the selected plan entries and nothing else.
+
+Properties are generated from the registry schemas. AWS is replaced by a dictionary that overwrites whole
+top-level properties, as most update APIs do. The scan, planner and reverter are real.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+import random
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.ignore_rules import parse_rules
+from driftwarden.core.model import ABSENT, LiveResource, Path
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation import desired, revert_worker
+from driftwarden.remediation.update import UpdateContext
+from driftwarden.resources.registry import list_types
+from driftwarden.resources.schema import get_schema
+from driftwarden.scan import jobs, resource
+from driftwarden.scan.stack import ScanSettings
+from tests.lifecycle.conftest import BUCKET, KEY, REF, Sandbox
+from tests.unit.compare.test_every_type import edit_scalar, generate_value, iter_leaf_paths
+
+WRITABLE = {
+    spec.name: sorted({path.partition(".")[0] for path, prop in spec.properties.items() if any(prop.writes)})
+    or sorted(spec.properties)
+    for spec in list_types()
+    if spec.writes
+}
+EXAMPLES = 16
+Location = tuple[str, Path]
+
+
+@pytest.fixture
+def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+    """Live properties by logical id."""
+    live: dict[str, Any] = {}
+
+    def write(update: UpdateContext) -> None:
+        name = update.record.logical_id
+        kept = {key: value for key, value in live[name].items() if key not in update.drifted}
+        live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
+
+    for module in (resource, revert_worker):
+        monkeypatch.setattr(
+            module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
+        )
+    monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
+    monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
+    monkeypatch.setattr(revert_worker, "apply_update", write)
+    return live
+
+
+def edit_randomly(properties: dict[str, Any], rng: random.Random) -> dict[str, Any]:
+    """Change, delete and add values."""
+    live = copy.deepcopy(properties)
+    for number in range(6):
+        if not (paths := list(iter_leaf_paths(live))):
+            break
+        *parents, key = rng.choice(paths)
+        node: Any = live
+        for parent in parents:
+            node = node[parent]
+        action = rng.choice(("change", "change", "delete", "add"))
+        if action == "delete" and len(node) > 1:
+            del node[key]
+        elif action == "add" and parents and isinstance(node, dict):
+            node[f"Added{number}"] = "manually"
+        else:
+            node[key] = edit_scalar(node[key])
+    return live
+
+
+def iter_differences(before: Any, after: Any, path: Path = ()) -> Iterator[Path]:
+    if isinstance(before, dict) and isinstance(after, dict):
+        for key in {**before, **after}:
+            yield from iter_differences(before.get(key, ABSENT), after.get(key, ABSENT), (*path, key))
+    elif before != after:
+        yield path
+
+
+def create_drifted_stack(
+    sandbox: Sandbox, cloud: dict[str, Any], type_name: str, names: list[str], rng: random.Random
+) -> None:
+    schema = get_schema(type_name)
+    assert schema is not None
+    rows = {}
+    for logical_id in (f"R{number}" for number in range(EXAMPLES)):
+        values = {
+            name: generate_value(schema.root.get_field(name), rng, 1)
+            for name in rng.sample(names, min(4, len(names)))
+        }
+        values = {name: value for name, value in values.items() if value is not None}
+        cloud[logical_id] = edit_randomly(values, rng)
+        if len(values) > 1 and rng.choice((True, False)):
+            values.popitem()  # The live value is now undeclared.
+        capture = rng.choice(({}, {"observedProperties": values}))
+        rows[logical_id] = {
+            "physicalId": logical_id,
+            "resourceType": type_name,
+            "properties": values,
+            **capture,
+        }
+    state = {"version": 8, "stackName": REF.name, "region": REF.region, "resources": rows}
+    sandbox.client("s3").put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(state))
+
+
+def ignore_randomly(sandbox: Sandbox, rng: random.Random) -> list[Location]:
+    drift = [(f.logical_id, c.path) for f in sandbox.scan().findings for c in (*f.changes, *f.appeared)]
+    ignored = rng.sample(drift, len(drift) // 4)
+    rules = "".join(
+        f'[[ignore]]\nlogical_id = "{name}"\npath = {json.dumps(format_path(path))}\nreason = "intended"\n'
+        for name, path in ignored
+    )
+    sandbox.settings = ScanSettings(undeclared=rng.choice(("drift", "report")), ignore=parse_rules(rules))
+    return ignored
+
+
+def build_selector(locations: list[Location]) -> ResourceSelector | None:
+    paths = {name: tuple(path for other, path in locations if other == name) for name, _ in locations}
+    return ResourceSelector(paths=paths) if paths else None
+
+
+def contains(parent: Location, child: Location) -> bool:
+    return parent == (child[0], child[1][: len(parent[1])])
+
+
+def check_random_revert(sandbox: Sandbox, cloud: dict[str, Any], type_name: str, names: list[str]) -> None:
+    rng = random.Random(type_name)  # noqa: S311
+    create_drifted_stack(sandbox, cloud, type_name, names, rng)
+    ignored = ignore_randomly(sandbox, rng)
+    plan = sandbox.plan()
+    changes = [(step.logical_id, c.path_segments) for step in plan.resources for c in step.changes]
+    removals = [(entry.logical_id, i.path_segments) for entry in plan.removals for i in entry.removable]
+    changes, removals = (rng.sample(entries, (len(entries) + 1) // 2) for entries in (changes, removals))
+    before = copy.deepcopy(cloud)
+
+    results = sandbox.create_reverter().revert(
+        plan, only=build_selector(changes), removals=build_selector(removals)
+    )
+
+    written = [(name, path) for name in cloud for path in iter_differences(before[name], cloud[name])]
+    selected = changes + removals
+    assert written, "the examples must exercise a write"
+    assert not [w for w in written if not any(contains(s, w) for s in selected)], "wrote unselected values"
+    assert not [w for w in written if any(contains(i, w) or contains(w, i) for i in ignored)], (
+        "wrote ignored values"
+    )
+    refused = {
+        r.logical_id
+        for r in results
+        if r.status != "reverted" and cloud[r.logical_id] == before[r.logical_id]
+    }
+    skipped = [s for s in selected if s[0] not in refused and not any(contains(s, w) for w in written)]
+    assert not skipped, "skipped selected values"
+    assert not [r.reason for r in results if "the update would" in r.reason or "internal error" in r.reason]
+
+
+@pytest.mark.parametrize("type_name", sorted(WRITABLE))
+def test_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any], type_name: str) -> None:
+    check_random_revert(sandbox, cloud, type_name, WRITABLE[type_name])
+
+
+def test_cloud_control_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any]) -> None:
+    check_random_revert(
+        sandbox, cloud, "AWS::Athena::WorkGroup", ["WorkGroupConfiguration", "Description", "Tags"]
+    )
+
+
+def test_check_fails_without_the_scope_limit(
+    sandbox: Sandbox, cloud: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(desired, "limit_to_paths", lambda live, merged, *_: merged)
+    monkeypatch.setattr(revert_worker, "find_plan_mismatch", lambda *_: "")
+    with pytest.raises(AssertionError, match="wrote unselected values"):
+        check_random_revert(sandbox, cloud, "AWS::Lambda::Function", ["Environment"])
