@@ -191,7 +191,9 @@ CHANNELS = {
         invoke_gate("s3 plans/", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES), ()
     ),
     "the mail that asks for approval": OutputChannel(
-        invoke_gate("ask: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+        invoke_gate("requestApproval: email", until="notifyWaiting"),
+        (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE),
+        (),
     ),
     "the stored approval": OutputChannel(
         invoke_gate("s3 approvals/", until="notifyWaiting"), (APPROVAL_SITE,), ()
@@ -212,17 +214,17 @@ CHANNELS = {
     ),
     "the stored outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),
     "the mail that tells the end": OutputChannel(
-        invoke_gate("tell: email", "tell of a failure: email"), OUTCOME_SITES, ()
+        invoke_gate("notifyOutcome: email", "notifyFailure: email"), OUTCOME_SITES, ()
     ),
     "the end for programs": OutputChannel(
-        invoke_gate("tell: default", "tell of a failure: default"), OUTCOME_SITES, ()
+        invoke_gate("notifyOutcome: default", "notifyFailure: default"), OUTCOME_SITES, ()
     ),
-    "the mail that tells of a stop": OutputChannel(invoke_gate("tell of a stop: email"), OUTCOME_SITES, ()),
+    "the mail that tells of a stop": OutputChannel(invoke_gate("notifyStopped: email"), OUTCOME_SITES, ()),
     "the mail that reminds of a question": OutputChannel(
         invoke_gate("remind: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
     ),
     "the mail that tells what a run waits for": OutputChannel(
-        invoke_gate("wait: email", until="notifyWaiting"),
+        invoke_gate("notifyWaiting: email", until="notifyWaiting"),
         ("request_approval/events.py:format_execution_error",),
         (),
     ),

@@ -68,6 +68,13 @@ def test_revert_restores_recorded_value(run: CliRunner) -> None:
     assert run("drift", "Shop").status == 0
 
 
+def test_revert_lists_unselected_drift_with_severity(run: CliRunner) -> None:
+    url = create_queue("orders", VisibilityTimeout="77", DelaySeconds="9")
+    put_state("Shop", {"Queue": build_queue_state(url, VisibilityTimeout=60, DelaySeconds=1)})
+    result = run("drift", "Shop", "--revert", "--yes", "--only", "Queue:VisibilityTimeout")
+    assert "Still drifted (1):\n  [MEDIUM] Queue DelaySeconds" in result.out
+
+
 def test_accept_records_live_value(run: CliRunner) -> None:
     url = create_drifted_stack()
     result = run("drift", "Shop", "--accept", "-y")
@@ -379,8 +386,8 @@ def test_revert_reads_clean_resources_once(run: CliRunner, monkeypatch: pytest.M
     )
     reads = _count_reads(monkeypatch)
     assert run("drift", "--all", "--revert", "--yes").status == 0
-    # Scan, re-read under the lock, verify.
-    assert reads == {"orders": 3, "other": 1, "quiet": 1}
+    # The scan, the check before the write, the verification, and the rescan for remaining drift.
+    assert reads == {"orders": 4, "other": 1, "quiet": 1}
 
 
 def test_a_revert_follows_the_dependencies_of_the_stack(run: CliRunner) -> None:

@@ -145,6 +145,12 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
         {"RetentionPeriodHours": 168},
         "records older than the retention period are deleted",
     ),
+    "an archive": (
+        "AWS::SNS::Topic",
+        {"ArchivePolicy": {}},
+        {"ArchivePolicy": {"MessageRetentionPeriod": "365"}},
+        "all archived messages are deleted",
+    ),
     "messages": (
         "AWS::SQS::Queue",
         {},
@@ -168,9 +174,13 @@ def test_every_declared_data_loss_has_a_case() -> None:
         for prop in spec.properties.values()
         if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data
     }
-    assert declarations - {"older restore points are lost"} == {
-        reason for *_, reason in DATA_LOSS_CASES.values()
+    # A removal resets these periods to their maximum, and an option group is never undeclared.
+    revert_only = {
+        "options missing from the option group are removed with their data",
+        "older restore points are lost",
+        "log events older than the retention period are deleted",
     }
+    assert declarations - revert_only == {reason for *_, reason in DATA_LOSS_CASES.values()}
 
 
 def test_a_retention_below_the_default_is_removed_because_nothing_is_lost() -> None:
