@@ -13,14 +13,15 @@ from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Change, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.spec.tags import is_tag_property
 
 
 def align_template(record: ResourceState, template: Properties, capture: Properties) -> dict[str, Any]:
-    """Return the template with its implied values, and its documents named and parsed as in the capture.
+    """Return the template with its implied values, in the format and with the names of the capture.
 
     A finding then keeps its path when a deploy turns it from drift into a template mismatch.
     """
@@ -32,6 +33,9 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
         if name not in capture and isinstance(capture.get(alternate), Mapping):
             name = alternate
         aligned[name] = try_parse_json(value) if isinstance(capture.get(name), Mapping) else value
+        convert = spec.to_capture_format.get(name) if spec and record.provisioned_by != "cc-api" else None
+        if convert and isinstance(aligned[name], Mapping | list) and name in capture:
+            aligned[name] = convert(aligned[name], capture[name])
     return aligned
 
 
@@ -57,21 +61,32 @@ def find_contradictions(
     changes = compare(
         replace(record, observed=None), expected, mark_unknown_values(relevant), context
     ).changes
-    paths = [change.path for change in changes if not _has_intrinsic(change.state)]
+    paths = [
+        change.path
+        for change in changes
+        if not (_has_intrinsic(change.state) or _may_be_omitted(record, change))
+    ]
     return [path for path in (*paths, *_iter_extra_entries(record, expected, actual)) if path[0] in names]
 
 
 def drop_uncaptured_fields(
     record: ResourceState, template: Properties, capture: Properties, live: Properties
 ) -> dict[str, Any]:
-    """Return the template without the nested fields that Driftwarden reads and cdkd does not capture."""
+    """Return the template without the nested fields whose absence from the capture proves nothing.
+
+    These are fields that Driftwarden reads and cdkd does not, and fields newer than the bundled schema.
+    """
     root, kept = get_root_context(record.resource_type), dict(template)
-    for name in template.keys() & capture.keys() & live.keys():
-        if capture[name] != live[name]:
+    for name in template.keys() & capture.keys():
+        if template[name] != capture[name] and isinstance(template[name], Mapping | list):
             prop = root.get_child(name)
-            captured, read = (set(_iter_fields(prop, side[name])) for side in (capture, live))
-            if captured < read:
-                kept[name] = _drop_fields(prop, template[name], read - captured)
+            declared, captured, read = (
+                dict(_iter_fields(prop, side.get(name))) for side in (template, capture, live)
+            )
+            optional = {pattern for pattern, is_known in declared.items() if not is_known}
+            if captured.keys() < read.keys():
+                optional.update(read)
+            kept[name] = _drop_fields(prop, template[name], optional - captured.keys())
     return kept
 
 
@@ -97,6 +112,15 @@ def _iter_extra_entries(record: ResourceState, template: Properties, actual: Pro
             yield from ((*path, name) for name in entries if name not in declared)
 
 
+def _may_be_omitted(record: ResourceState, change: Change) -> bool:
+    """Cloud Control handlers omit some settings, such as a database parameter at its default value.
+
+    If an earlier capture had the setting, the snapshot reports its removal.
+    """
+    is_setting = change.aws is ABSENT and not isinstance(change.state, Mapping | list)
+    return record.provisioned_by == "cc-api" and is_setting and not is_tag_property(str(change.path[0]))
+
+
 def _has_intrinsic(value: Any) -> bool:
     """Detect an unresolved intrinsic function, which `cdkd import` can leave in the state."""
     if isinstance(value, Mapping):
@@ -105,15 +129,15 @@ def _has_intrinsic(value: Any) -> bool:
     return isinstance(value, list) and any(map(_has_intrinsic, value))
 
 
-def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[SchemaPath]:
-    """Yield the schema fields that have a value. Documents and maps are always captured whole."""
+def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[SchemaPath, bool]]:
+    """Yield each object field and whether the schema has it. Documents and maps are captured whole."""
     if isinstance(value, list):
         for item in value:
             yield from _iter_fields(prop.element, item)
     elif isinstance(value, Mapping) and prop.shape.properties and not is_policy(value):
         for name, item in value.items():
             child = prop.get_child(name)
-            yield child.pattern
+            yield child.pattern, prop.get_schema_name(name) in prop.shape.properties
             yield from _iter_fields(child, item)
 
 

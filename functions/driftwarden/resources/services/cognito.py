@@ -254,6 +254,11 @@ USER_POOL = ParentType(
         ),
     ),
     children=_USER_POOL_CHILDREN,
+    derived_from={
+        "EmailVerificationMessage": ("VerificationMessageTemplate",),
+        "EmailVerificationSubject": ("VerificationMessageTemplate",),
+        "SmsVerificationMessage": ("VerificationMessageTemplate",),
+    },
     properties={
         "AccountRecoverySetting": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),

@@ -81,6 +81,7 @@ CACHE_CLUSTER = ResourceType(
         ),
         _build_tags_call(_CLUSTER_NOT_FOUND),
     ),
+    derived_from={"CacheParameterGroupName": ("EngineVersion",)},
     properties={
         "AZMode": Prop(unreadable_reason="the API returns the zones, but not how they were chosen"),
         "AutoMinorVersionUpgrade": Prop(

@@ -135,6 +135,7 @@ STREAM = ParentType(
         Call("ListTagsForStream", {"StreamName": "{id}"}, result_path="Tags", result_key="tags"),
     ),
     children=_STREAM_CHILDREN,
+    derived_from={"ShardCount": ("StreamModeDetails",)},
     properties={
         "DesiredShardLevelMetrics": Prop(
             _flatten_metrics, response_path="EnhancedMonitoring", empty=[], write=_MONITORING, serialize=as_is

@@ -153,6 +153,7 @@ KEY = ParentType(
         ),
     ),
     children=_KEY_CHILDREN,
+    derived_from={"RotationPeriodInDays": ("EnableKeyRotation",)},
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_KEY_DESCRIPTION, evidence=RECORDED),
         "EnableKeyRotation": Prop(

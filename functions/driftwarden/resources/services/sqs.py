@@ -82,6 +82,10 @@ QUEUE = ParentType(
     ),
     batches=(build_tag_batch("ListQueueTags", _build_arn),),
     children=_QUEUE_CHILDREN,
+    derived_from={
+        "SqsManagedSseEnabled": ("KmsMasterKeyId",),
+        "KmsDataKeyReusePeriodSeconds": ("KmsMasterKeyId",),
+    },
     properties={
         "ContentBasedDeduplication": Prop(flag, write=_ATTRIBUTES, unset=False),
         "DeduplicationScope": Prop(

@@ -356,6 +356,7 @@ class ResourceType:
         properties: Declarations by property name or dotted path, sorted.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
         derived_from: For an undeclared property, the properties whose deployment also changes it.
+        to_capture_format: By property, converts `(declared, captured)` to the form that cdkd captures.
         implied: Defaults that count as declared, because cdkd can capture them before they take effect.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
@@ -376,6 +377,7 @@ class ResourceType:
     properties: Mapping[str, Prop] = field(default_factory=dict)
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    to_capture_format: Mapping[str, Callable[[Any, Any], Any]] = field(default_factory=dict)
     implied: Mapping[str, Any] = field(default_factory=dict)
     writes: tuple[AnyWrite, ...] = ()
     retryable_codes: tuple[str, ...] = ()

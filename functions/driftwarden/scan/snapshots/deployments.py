@@ -43,6 +43,9 @@ def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSna
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
     captured = {n: value for n, value in record.baseline.items() if n in declarations or n not in aliases}
     undeclared = _drop_declared(captured, record.properties)
+    if record.provisioned_by == "cc-api":
+        # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
+        undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
     return DeploymentSnapshot(
         state_etag=state_etag,
         identity=_hash([record.resource_type, record.physical_id, immutable]),
@@ -179,7 +182,7 @@ class DeploymentChange:
     def _has_hashed_value_changed(self, path: Path, stored: Any) -> bool:
         if not isinstance(stored, str) or self._is_declared(path):
             return False
-        return self._encoder.hash_like(stored, get_value(self._record.baseline, path)) not in (None, stored)
+        return not self._encoder.may_match(stored, get_value(self._record.baseline, path))
 
 
 def _get_derivations(record: ResourceState) -> Mapping[str, tuple[str, ...]]:

@@ -93,12 +93,8 @@ class SnapshotDiffer:
         return [
             change
             for change in (*comparison.changes, *comparison.undeclared)
-            # Without the key, a secret is missing from the encoded values although it is still there.
-            if not (is_hashed(change.state) and self._lacks_key_for(change))
+            if not encoder.may_match(change.state, get_value(current, change.path))
         ]
-
-    def _lacks_key_for(self, change: Change) -> bool:
-        return to_display_value(change.state) != change.state and self.hasher(b"") is None
 
     def _add_changes(
         self,

@@ -59,6 +59,16 @@ class ValueEncoder:
             return self._hash_secret(value)
         return None if stored == MASK else _hash_long_value(value)
 
+    def may_match(self, stored: Any, value: Any) -> bool:
+        """Return whether `stored` is a hash of `value`, or one that cannot be checked without the key."""
+        if isinstance(stored, Mapping) and isinstance(value, Mapping) and is_hashed(stored):
+            return all(
+                item == value.get(k) or self.may_match(item, value.get(k, ABSENT))
+                for k, item in stored.items()
+            )
+        is_hash = isinstance(stored, str) and is_hashed(stored)
+        return is_hash and value is not ABSENT and self.hash_like(stored, value) in (None, stored)
+
     def _encode(self, value: Any, masked: Any, restorable: bool) -> Any:
         if isinstance(value, Mapping) and isinstance(masked, Mapping) and value.keys() == masked.keys():
             fields = {name: self._encode(item, masked[name], restorable) for name, item in value.items()}

@@ -72,6 +72,11 @@ API = ParentType(
     service="apigateway",
     not_found_codes=("NotFoundException",),
     children=REST_API_CHILDREN,
+    derived_from={
+        "BinaryMediaTypes": ("Body", "BodyS3Location"),
+        "Description": ("Body", "BodyS3Location"),
+        "Policy": ("Body", "BodyS3Location"),
+    },
     properties={
         "Policy": Prop(never_defaulted=True, evidence=RECORDED),
     },

@@ -63,3 +63,15 @@ def to_api_format(value: Mapping[str, Any]) -> dict[str, Any]:
     if isinstance(result.get("integrationResponses"), list):
         result["integrationResponses"] = {str(r.get("statusCode")): r for r in result["integrationResponses"]}
     return result
+
+
+def to_captured_integration(declared: Mapping[str, Any], captured: Any) -> Mapping[str, Any]:
+    """Convert a declared integration to the format of the captured one."""
+    return declared if _is_template_format(captured or {}) else to_api_format(declared)
+
+
+def to_captured_responses(declared: Any, captured: Any) -> Any:
+    """Convert declared method responses to the format of the captured ones."""
+    if isinstance(captured, list) or not isinstance(declared, list):
+        return declared
+    return {str(response.get("StatusCode")): _KEY_CASING.write(response) for response in declared}

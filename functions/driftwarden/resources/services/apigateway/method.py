@@ -10,6 +10,8 @@ from driftwarden.resources.services.apigateway.integration import (
     read_integration,
     read_method_responses,
     to_api_format,
+    to_captured_integration,
+    to_captured_responses,
 )
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -90,6 +92,7 @@ METHOD = ResourceType(
     id_parts=3,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetMethod", _ID_PARAMS),),
+    to_capture_format={"Integration": to_captured_integration, "MethodResponses": to_captured_responses},
     properties={
         "ApiKeyRequired": Prop(
             write=_METHOD,

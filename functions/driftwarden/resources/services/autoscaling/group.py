@@ -301,6 +301,7 @@ AUTO_SCALING_GROUP = ParentType(
     evidence="UpdateAutoScalingGroup reference",
     update_read_calls=(Call("DescribePolicies"), Call("DescribeScheduledActions")),
     children=GROUP_CHILDREN,
+    derived_from={"AvailabilityZones": ("VPCZoneIdentifier",), "DesiredCapacity": ("MinSize", "MaxSize")},
     properties={
         "AutoScalingGroupName": Prop(),
         "AvailabilityZoneDistribution": Prop(write=_GROUP),

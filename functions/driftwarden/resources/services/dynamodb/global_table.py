@@ -180,6 +180,18 @@ def _read_replicas(
     return [complete_replica(reading, table, replica) for replica in replicas]
 
 
+def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[str, Any]]) -> list[Any]:
+    """A capture can omit the local replica, and lists only the indexes that override a setting."""
+    by_region = {replica.get("Region"): replica for replica in captured}
+    kept = [dict(replica) for replica in declared if replica.get("Region") in by_region]
+    key = "GlobalSecondaryIndexes"
+    for replica in kept:
+        names = {index.get("IndexName") for index in by_region[replica["Region"]].get(key, ())}
+        if names and key in replica:
+            replica[key] = [index for index in replica[key] if index.get("IndexName") in names]
+    return kept if len(declared) - len(kept) <= 1 else declared
+
+
 def _read_local_capacity(
     reading: ResourceRead, table: Mapping[str, Any], provisioned: bool
 ) -> dict[str, Any]:
@@ -280,6 +292,8 @@ GLOBAL_TABLE = ParentType(
     custom_reader=_read,
     retryable_codes=("LimitExceededException",),
     children=GLOBAL_TABLE_CHILDREN,
+    to_capture_format={"Replicas": _to_captured_replicas},
+    derived_from={"DeletionProtectionEnabled": ("Replicas",), "TableClass": ("Replicas",)},
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), evidence=TERRAFORM),
         "BillingMode": Prop(

@@ -186,6 +186,12 @@ TABLE = ParentType(
     batches=(build_tag_batch("ListTagsOfResource", build_arn_template("dynamodb", "table/{id}")),),
     retryable_codes=("LimitExceededException",),
     children=TABLE_CHILDREN,
+    derived_from={
+        "BillingMode": ("ProvisionedThroughput",),
+        "ProvisionedThroughput": ("BillingMode",),
+        "GlobalSecondaryIndexes": ("BillingMode",),
+        "WarmThroughput": ("BillingMode", "ProvisionedThroughput"),
+    },
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
         "BillingMode": Prop(

@@ -93,6 +93,11 @@ INSTANCE = ResourceType(
         parts.ASSOCIATIONS,
     ),
     extra_read_calls=(parts.ASSOCIATION,),
+    derived_from={
+        "CpuOptions": ("InstanceType",),
+        "CreditSpecification": ("InstanceType",),
+        "SecurityGroups": ("SecurityGroupIds",),
+    },
     properties={
         "Affinity": Prop(response_path="Placement.Affinity"),
         "AvailabilityZone": Prop(response_path="Placement.AvailabilityZone"),

@@ -159,6 +159,7 @@ LISTENER = ParentType(
     ),
     batches=(build_arn_batch("DescribeListeners", "ListenerArns", "Listeners", "ListenerArn"), TAGS_BATCH),
     children=LISTENER_CHILDREN,
+    derived_from={"SslPolicy": ("Protocol",), "MutualAuthentication": ("Protocol",)},
     properties={
         "AlpnPolicy": Prop(empty=[], write=_LISTENER),
         "Certificates": Prop(

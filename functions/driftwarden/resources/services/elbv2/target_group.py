@@ -16,6 +16,7 @@ from driftwarden.resources.services.elbv2.common import (
     build_tags_call,
     normalize_attributes,
 )
+from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -138,6 +139,8 @@ TARGET_GROUP = ResourceType(
         build_arn_batch("DescribeTargetGroups", "TargetGroupArns", "TargetGroups", "TargetGroupArn"),
         TAGS_BATCH,
     ),
+    to_capture_format={"Targets": omit_field("QuicServerId")},
+    derived_from={"HealthCheckPath": ("HealthCheckProtocol",), "Matcher": ("HealthCheckProtocol",)},
     properties={
         "HealthCheckEnabled": Prop(
             write=_TARGET_GROUP, default=_build_health_check_default(True, for_lambda=False)

@@ -8,6 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
+from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick_with_defaults, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
@@ -89,6 +90,7 @@ TABLE = ResourceType(
     calls=(
         Call("GetTable", _build_catalog_params(DatabaseName="{id.0}", Name="{id.1}"), result_path="Table"),
     ),
+    to_capture_format={"TableInput": omit_field("ViewDefinition")},
     properties={
         "CatalogId": Prop(
             unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION

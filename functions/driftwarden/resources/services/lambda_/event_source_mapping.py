@@ -85,6 +85,8 @@ EVENT_SOURCE_MAPPING = ResourceType(
         Call("ListTags", {"Resource": "{main.EventSourceMappingArn}"}, result_path="Tags", result_key="tags"),
     ),
     # No batch: ListEventSourceMappings omits encrypted filters (EventSourceMappingConfiguration reference).
+    # cdkd captures a new mapping while its state is still Creating.
+    implied={"Enabled": True},
     properties={
         "AmazonManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),

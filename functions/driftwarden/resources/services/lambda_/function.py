@@ -7,6 +7,7 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN
+from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
@@ -139,6 +140,10 @@ FUNCTION = ParentType(
         ),
     ),
     children=FUNCTION_CHILDREN,
+    to_capture_format={
+        "DurableConfig": omit_field("KMSKeyArn"),
+        "FileSystemConfigs": omit_field("S3FilesConfig"),
+    },
     properties={
         "Architectures": Prop(empty=[], initial_value=["x86_64"], evidence=RECORDED),
         "CapacityProviderConfig": Prop(drop_empty_result(as_is)),

@@ -44,6 +44,10 @@ DB_CLUSTER = ParentType(
     calls=build_cluster_calls("main.TagList"),
     batches=(CLUSTERS_BATCH,),
     children=CLUSTER_CHILDREN,
+    derived_from={
+        "DBClusterParameterGroupName": ("EngineVersion",),
+        "Iops": ("AllocatedStorage", "StorageType"),
+    },
     properties={
         "AllocatedStorage": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING

@@ -80,6 +80,14 @@ DB_INSTANCE = ResourceType(
     not_found_codes=INSTANCE_NOT_FOUND,
     calls=build_instance_calls("main.TagList"),
     batches=(INSTANCES_BATCH,),
+    derived_from={
+        "Iops": ("AllocatedStorage", "StorageType"),
+        "StorageThroughput": ("AllocatedStorage", "StorageType"),
+        "DBParameterGroupName": ("EngineVersion",),
+        "OptionGroupName": ("EngineVersion",),
+        "PerformanceInsightsKMSKeyId": ("EnablePerformanceInsights",),
+        "PerformanceInsightsRetentionPeriod": ("EnablePerformanceInsights",),
+    },
     properties={
         "AdditionalStorageVolumes": Prop(
             map_items(_VOLUME), kind=KeyedList(("VolumeName",)), evidence="AdditionalStorageVolume reference"

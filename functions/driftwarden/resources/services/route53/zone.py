@@ -42,6 +42,10 @@ def _is_accelerated(features: Mapping[str, Any]) -> bool:
     return features.get("EnableAcceleratedRecovery") in (True, "true") or status in {"ENABLED", "ENABLING"}
 
 
+def _to_recovery_status(declared: Mapping[str, Any], _captured: Any) -> dict[str, str]:
+    return {"AcceleratedRecoveryStatus": "ENABLED" if _is_accelerated(declared) else "DISABLED"}
+
+
 def _set_query_logging(update: ResourceUpdate) -> None:
     """Replace the zone's single query logging config, restoring the old one on failure."""
     zone = _strip_zone_prefix(update.id)
@@ -104,6 +108,7 @@ HOSTED_ZONE = ParentType(
         ),
     ),
     children=HOSTED_ZONE_CHILDREN,
+    to_capture_format={"HostedZoneFeatures": _to_recovery_status},
     properties={
         "DelegationSetId": Prop(
             lambda found: found.removeprefix("/delegationset/"), response_path="DelegationSet.Id"

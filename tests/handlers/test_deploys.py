@@ -1,0 +1,179 @@
+"""Findings, acceptances and reverts across deploys that capture the live properties again."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import boto3
+import pytest
+
+from tests.handlers.test_snapshots import CANARY, LONG_AGO, REFERENCE, ShopStack, get_changes, shop
+from tests.support.cli import CliResult, invoke_cli_without_capsys
+
+__all__ = ["shop"]
+
+ACCEPTANCES_KEY = "cdkd/_driftwarden/acceptances/Shop/us-east-1.json"
+
+
+def run(*arguments: str) -> CliResult:
+    return invoke_cli_without_capsys(*arguments, "--state-bucket", "state")
+
+
+def drift(*options: str) -> CliResult:
+    return run("drift", "Shop", *options)
+
+
+def deploy(stack: ShopStack, name: str = "Orders", **declared: Any) -> None:
+    """Update one resource's template and capture it again, as cdkd does."""
+    row = stack.rows[name]
+    row["properties"] |= declared
+    row["observedProperties"] = run("read", "Shop", name).reports
+    stack.write_state(LONG_AGO + stack.scans)
+
+
+def edit(stack: ShopStack, **attributes: Any) -> None:
+    values = {name: str(value) for name, value in attributes.items()}
+    boto3.client("sqs").set_queue_attributes(QueueUrl=stack.url, Attributes=values)
+
+
+@pytest.fixture
+def queue(shop: ShopStack) -> ShopStack:
+    """A scanned stack with one captured queue that declares `VisibilityTimeout: 30`."""
+    del shop.rows["Worker"]
+    deploy(shop, VisibilityTimeout=30)
+    shop.scan()
+    return shop
+
+
+def test_captured_drift_stays_open_and_only_strict_reverts_it(world: Any, queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5)
+    queue.scan()
+    world.alerts()
+    deploy(queue)
+    report = queue.scan()
+    assert (get_changes(report), world.alerts()) == ({"Orders.VisibilityTimeout": (30, 5)}, [])
+    assert report["report"]["templateMismatches"][0]["changes"][0]["seenAsDrift"]
+    for plain in (drift(), drift("--revert", "-y")):
+        assert (plain.status, "template mismatch" in plain.out, "o drift" in plain.out) == (0, True, False)
+    assert drift("--strict").status == 1
+    assert drift("--strict", "--revert", "-y").status == 0
+    assert queue.scan()["exitStatus"] == 0
+
+
+def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(world: Any, queue: ShopStack) -> None:
+    deploy(queue, VisibilityTimeout=60)
+    queue.scan()
+    (alert,) = world.alerts()
+    assert "failed to apply" in alert["Message"]
+    assert "changed outside" not in alert["Message"]
+
+
+def test_accepted_value_is_expected_until_the_template_changes(world: Any, queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5)
+    deploy(queue)
+    assert drift("--accept", "-y").status == 0
+    stored = json.load(world.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"])
+    assert stored["resources"]["Orders"][0]["acceptedBy"] == boto3.client("sts").get_caller_identity()["Arn"]
+    assert get_changes(queue.scan()) == {}
+    edit(queue, VisibilityTimeout=7)
+    deploy(queue)
+    assert get_changes(queue.scan()) == {"Orders.VisibilityTimeout": (5, 7)}
+    drift("--revert", "-y")
+    assert run("read", "Shop", "Orders").reports["VisibilityTimeout"] == 5
+    for seconds in (60, 30):  # The rollback must not revive the acceptance.
+        edit(queue, VisibilityTimeout=seconds)
+        deploy(queue, VisibilityTimeout=seconds)
+        assert (get_changes(queue.scan()), drift().status) == ({}, 0)
+
+
+def test_malformed_acceptances_are_reported_and_preserved(world: Any, queue: ShopStack) -> None:
+    world.s3.put_object(Bucket="state", Key=ACCEPTANCES_KEY, Body=b"{")
+    edit(queue, VisibilityTimeout=5)
+    assert "is malformed" in drift().out
+    assert drift("--accept", "-y").status == 0
+    assert world.s3.list_objects_v2(Bucket="state", Prefix=ACCEPTANCES_KEY)["KeyCount"] == 2
+
+
+@pytest.mark.parametrize("ending", ["accept", "revert", "declare"])
+def test_undeclared_edit_between_scans_stays_open_until(ending: str, world: Any, queue: ShopStack) -> None:
+    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    for seconds in (40, 50):
+        edit(queue, DelaySeconds=9, VisibilityTimeout=seconds)
+        deploy(queue, VisibilityTimeout=seconds)
+        assert get_changes(queue.scan()).keys() == {"Orders.DelaySeconds", "Orders.Tags"}
+    if ending == "declare":
+        deploy(queue, DelaySeconds=9, Tags=[{"Key": "by", "Value": "hand"}])
+    else:
+        options = ["--accept"] if ending == "accept" else ["--revert", "--remove-undeclared"]
+        assert drift(*options, "-y").status == 0
+    assert get_changes(queue.scan()) == {}
+    deploy(queue)
+    assert get_changes(queue.scan()) == {}
+    assert bool(world.sqs.list_queue_tags(QueueUrl=queue.url).get("Tags")) == (ending != "revert")
+
+
+def test_value_derived_from_a_deployed_one_is_quiet(queue: ShopStack) -> None:
+    edit(queue, KmsMasterKeyId="alias/orders", KmsDataKeyReusePeriodSeconds=600)
+    deploy(queue, KmsMasterKeyId="alias/orders")
+    assert get_changes(queue.scan()) == {}
+
+
+def test_replaced_resource_gets_a_new_snapshot(world: Any, queue: ShopStack) -> None:
+    url = world.sqs.create_queue(QueueName="new", Attributes={"DelaySeconds": "9"})["QueueUrl"]
+    queue.rows["Orders"]["physicalId"] = url
+    queue.write_state()
+    deploy(queue, QueueName="new")
+    assert get_changes(queue.scan()) == {}
+
+
+def test_replaced_code_survives_a_deploy_and_can_be_accepted(shop: ShopStack) -> None:
+    shop.scan()
+    shop.edit_code("2")
+    deploy(shop, "Worker", Timeout=3)
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+    assert "CodeSha256: " in run("explain", "Shop", "Worker").out.partition("HISTORY")[0]
+    refused = drift("--strict", "--revert", "-y")
+    assert (refused.status, "does not record the earlier value" in refused.out) == (2, True)
+    assert drift("--accept", "-y").status == 0
+    assert get_changes(shop.scan()) == {}
+    shop.edit_code("3")
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+    deploy(shop, "Worker", Code={"ZipFile": "3"})
+    assert get_changes(shop.scan()) == {}
+
+
+def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
+    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
+    shop.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
+    world.sqs.tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
+    for text in (f"a{CANARY}", f"b{CANARY}"):
+        shop.functions.update_function_configuration(FunctionName="worker", Handler=text)
+        shop.rows["Worker"]["observedProperties"] = {"Handler": text}
+        shop.write_state()
+        report = shop.scan()
+    assert get_changes(report) == {"Worker.Handler": ("***", "***")}
+    output = drift("--strict", "--revert", "-y").said + drift("--accept", "-y").said
+    assert shop.functions.get_function_configuration(FunctionName="worker")["Handler"] == f"b{CANARY}"
+    assert get_changes(shop.scan()) == {}
+    accepted = world.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"].read().decode()
+    assert "battery" not in "".join((output, accepted, *map(world.body, world.stored())))
+
+
+def test_cli_finds_the_deployment_or_says_that_there_is_none(
+    queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    edit(queue, DelaySeconds=9)
+    deploy(queue)
+    monkeypatch.delenv("REPORTS_BUCKET")
+    blind = drift("--strict")
+    assert (blind.status, "no snapshots or history found" in blind.err) == (0, True)
+    template = {
+        "Resources": {"Topic": {"Type": "AWS::SNS::Topic"}},
+        "Outputs": {"ReportsBucket": {"Value": "reports"}},
+    }
+    boto3.client("cloudformation").create_stack(StackName="Driftwarden", TemplateBody=json.dumps(template))
+    assert (drift("--strict").status, run("history", "Shop").status) == (1, 0)
