@@ -67,7 +67,19 @@ def to_api_format(value: Mapping[str, Any]) -> dict[str, Any]:
 
 def to_captured_integration(declared: Mapping[str, Any], captured: Any) -> Mapping[str, Any]:
     """Convert a declared integration to the format of the captured one."""
-    return declared if _is_template_format(captured or {}) else to_api_format(declared)
+    if _is_template_format(captured or {}):
+        return declared
+    result = to_api_format(declared)
+    if responses := result.get("integrationResponses"):
+        result["integrationResponses"] = {code: _drop_empty_templates(r) for code, r in responses.items()}
+    return result
+
+
+def _drop_empty_templates(response: Mapping[str, Any]) -> Mapping[str, Any]:
+    """An empty mapping template means passthrough, and can be read back as null."""
+    if templates := response.get("responseTemplates"):
+        return {**response, "responseTemplates": {name: text for name, text in templates.items() if text}}
+    return response
 
 
 def to_captured_responses(declared: Any, captured: Any) -> Any:
