@@ -81,7 +81,7 @@ def run_scan(
 
     def scan_state(state: StackState) -> StackReport:
         (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor)
-        return snapshots.add_warning(report)
+        return snapshots.report_integrity(snapshots.add_warning(report))
 
     report = scan_state(state)
     if not event.shard:

@@ -160,7 +160,7 @@ class ScanEvidence:
             return FindingState.IGNORED
         # Once cdkd has captured an undeclared edit, only the snapshot knows the earlier value.
         needs_snapshot = finding.from_snapshot or (now.captured != before.captured and not now.declared)
-        has_snapshot = not self.document.snapshot_reset and now.snapshot == before.snapshot
+        has_snapshot = not self.document.snapshot_reset and before.snapshot in ("", now.snapshot)
         if needs_snapshot and not has_snapshot and now.declared == before.declared:
             return FindingState.UNKNOWN
         is_declared = now.declared != before.declared or now.attachments not in ("", before.attachments)

@@ -1,8 +1,10 @@
 """The stored format of a stack snapshot."""
 
+import hashlib
+import json
 from typing import Annotated, Any, Literal, TypeAlias
 
-from pydantic import AliasChoices, Field
+from pydantic import AliasChoices, Field, ValidationError
 
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import LenientModel
@@ -56,10 +58,12 @@ class ResourceSnapshot(LenientModel):
 class StackSnapshot(LenientModel):
     """Resource snapshots by logical id.
 
-    `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret.
+    `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret. `id` stays
+    the same across updates, so a different one shows that the earlier values were lost.
     """
 
     schema_version: Literal[1] = 1
+    id: str = ""
     stack: str
     region: str
     encrypted_key: str = Field(
@@ -70,5 +74,26 @@ class StackSnapshot(LenientModel):
     resources: dict[str, ResourceSnapshot]
 
     def to_json_bytes(self) -> bytes:
-        """Serialize to compact UTF-8 JSON."""
-        return dumps(self.model_dump(by_alias=True, mode="json"))
+        """Serialize to compact UTF-8 JSON with a checksum."""
+        content = json.loads(dumps(self.model_dump(by_alias=True, mode="json")))
+        return dumps({**content, "checksum": _compute_checksum(content)})
+
+
+def parse_snapshot(body: bytes | None) -> StackSnapshot | None:
+    """Parse a stored snapshot, or return None if it is missing or corrupt.
+
+    Values can be any JSON, so only the checksum detects damage to them. Earlier releases wrote neither an id
+    nor a checksum.
+    """
+    try:
+        snapshot = StackSnapshot.model_validate_json(body or b"")
+    except ValidationError:
+        return None
+    content = json.loads(body or b"")
+    if not content.keys() & {"id", "checksum"}:
+        return snapshot
+    return snapshot if content.pop("checksum", None) == _compute_checksum(content) else None
+
+
+def _compute_checksum(content: dict[str, Any]) -> str:
+    return hashlib.sha256(json.dumps(content, sort_keys=True).encode()).hexdigest()[:32]

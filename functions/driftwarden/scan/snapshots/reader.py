@@ -8,8 +8,6 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cache
 
-from pydantic import ValidationError
-
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name
@@ -19,9 +17,9 @@ from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.document import parse_snapshot
 from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
-from driftwarden.scan.snapshots.store import build_encryption_context
+from driftwarden.scan.snapshots.store import build_encryption_context, load_backup
 
 NOT_CHECKED = "Replaced code and undeclared edits that a deploy captured were not checked."
 
@@ -46,9 +44,8 @@ class SnapshotReader:
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         key = build_snapshot_key(stack)
         stored = self.bucket.get(key)
-        try:
-            snapshot = StackSnapshot.model_validate_json(stored[0] if stored else b"")
-        except ValidationError:
+        snapshot = parse_snapshot(stored[0] if stored else None) or load_backup(self.bucket, stack)
+        if snapshot is None:
             problem = "is malformed" if stored else "does not exist, or you may not read it"
             name, uri = format_stack_name(scanner.state.ref), format_s3_uri(self.bucket.name, key)
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")

@@ -1,4 +1,8 @@
-"""Stores stack snapshots in the reports bucket. A missing snapshot is recreated without a finding."""
+"""Stores stack snapshots in the reports bucket.
+
+A snapshot is the only record of the values it holds, so each has a backup that replaces it if it is lost or
+corrupt. If both are unusable, it is captured again under a new id.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +12,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 from typing import Any, Final
-
-from pydantic import ValidationError
+from uuid import uuid4
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
@@ -17,11 +20,16 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId, StackReport
 from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
-from driftwarden.reports.storage.keys import build_snapshot_key
+from driftwarden.reports.storage.corrupt import preserve_corrupt
+from driftwarden.reports.storage.keys import (
+    build_corrupt_prefix,
+    build_snapshot_backup_key,
+    build_snapshot_key,
+)
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
 
 _KEY_BYTES: Final = 32
@@ -40,6 +48,7 @@ class SnapshotStore:
         self._bucket = bucket
         self._kms_key = key
         self._stored = VersionedObject()
+        self._primary: StackSnapshot | None = None
         self._before: StackSnapshot | None = None
         self._after: StackSnapshot | None = None
         self._scanned_ids: frozenset[str] = frozenset()
@@ -64,6 +73,7 @@ class SnapshotStore:
             return results
         resources = {**stored, **{result.record.logical_id: snapshot for result, snapshot in diffs}}
         self._after = StackSnapshot(
+            id=(self._before and self._before.id) or uuid4().hex,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._data_key or (self._before.encrypted_key if self._before else ""),
@@ -81,6 +91,22 @@ class SnapshotStore:
             return report
         return replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
 
+    def report_integrity(self, report: StackReport) -> StackReport:
+        """Return the report with the snapshot's id. A corrupt snapshot is copied and reported."""
+        report = replace(report, snapshot_id=self._after.id if self._after else "")
+        if self._primary or self._stored.body is None:
+            return report
+        key, prefix = build_snapshot_key(self._stack), build_corrupt_prefix(self._stack)
+        effect = (
+            "Its backup is used." if self._before else "Unrecorded values are captured again as they are now."
+        )
+        try:
+            message = f"{preserve_corrupt(self._bucket, key, self._stored.body, prefix)} {effect}"
+        except PublishError as error:
+            # Without a copy, the object must not be overwritten.
+            message, self._after = str(error), None
+        return replace(report, corrupt_objects=(*report.corrupt_objects, message))
+
     def save(self) -> None:
         """Save the snapshot if it changed, merging with concurrent writers such as other shards.
 
@@ -89,14 +115,17 @@ class SnapshotStore:
         Raises:
             PublishError: An S3 request failed.
         """
-        before, after, etag = self._before, self._after, self._stored.etag
+        before, after, etag = self._primary, self._after, self._stored.etag
         for _ in range(_MAX_ATTEMPTS):
             if after is None or after == before:
                 return
-            if put_if_unchanged(self._bucket, build_snapshot_key(self._stack), after.to_json_bytes(), etag):
+            # The backup is written first, so that it is never older than the snapshot.
+            body = after.to_json_bytes()
+            self._bucket.put(build_snapshot_backup_key(self._stack), body)
+            if put_if_unchanged(self._bucket, build_snapshot_key(self._stack), body, etag):
                 return
             stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
-            before, etag = _parse_snapshot(stored), stored.etag
+            before, etag = parse_snapshot(stored.body), stored.etag
             after = self._merge_into(before) if before else self._after
 
     def _merge_into(self, remote: StackSnapshot) -> StackSnapshot | None:
@@ -111,7 +140,8 @@ class SnapshotStore:
     def _load(self, scanner: ResourceScanner) -> None:
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         self._stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
-        self._before = _parse_snapshot(self._stored)
+        self._primary = parse_snapshot(self._stored.body)
+        self._before = self._primary or load_backup(self._bucket, self._stack)
 
     def _hash_secret(self, value: bytes) -> str | None:
         return None if self._hasher is None else self._hasher(value)
@@ -157,15 +187,11 @@ class SnapshotStore:
         return self._clients.retrying_client("kms")
 
 
+def load_backup(bucket: ReportBucket, stack: StackId) -> StackSnapshot | None:
+    """Return the backup of a stack's snapshot, or None if it is missing, inaccessible or corrupt."""
+    return parse_snapshot(get_versioned(bucket, build_snapshot_backup_key(stack)).body)
+
+
 def build_encryption_context(stack: StackId) -> dict[str, str]:
     """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
     return {"driftwarden": "memory", "account": stack.account, "region": stack.region, "stack": stack.name}
-
-
-def _parse_snapshot(stored: VersionedObject) -> StackSnapshot | None:
-    if stored.body is None:
-        return None
-    try:
-        return StackSnapshot.model_validate_json(stored.body)
-    except ValidationError:
-        return None

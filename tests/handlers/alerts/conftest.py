@@ -1,0 +1,41 @@
+"""Fixtures that run the scanner against the in-memory account."""
+
+from __future__ import annotations
+
+import io
+import logging
+
+import pytest
+
+from runtime.function import logger
+from tests.handlers.alerts.memory_aws import ACCOUNT
+from tests.handlers.alerts.watched_stack import WatchedStack
+from tests.support.cli import use_fake_credentials
+
+
+@pytest.fixture(autouse=True)
+def _environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_fake_credentials(monkeypatch, "us-east-1")
+    for name, value in {
+        "STATE_BUCKET": "state",
+        "CDKD_STATE_BUCKET": "state",
+        "REPORTS_BUCKET": "reports",
+        "DRIFTWARDEN_REPORTS_BUCKET": "reports",
+        "CHANGES_QUEUE": "changes",
+        "METRICS": "none",
+        "ALERTS_TOPIC_ARN": f"arn:aws:sns:us-east-1:{ACCOUNT}:alerts",
+    }.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr(logger.registered_handler, "stream", io.StringIO())
+    # The handler reconfigures these loggers; restore them afterwards.
+    for library in map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3")):
+        for attribute in ("handlers", "level", "propagate"):
+            monkeypatch.setattr(library, attribute, getattr(library, attribute))
+
+
+@pytest.fixture
+def stack(monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    """A deployed stack after its first scan."""
+    watched = WatchedStack(monkeypatch)
+    assert (watched.scan(), watched.response["exitStatus"]) == ([], 0)
+    return watched

@@ -1,0 +1,93 @@
+"""An in-memory AWS account with three resources, fast enough for thousands of scans."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import json
+from datetime import UTC, datetime
+from typing import Any
+
+from botocore.exceptions import ClientError
+
+ACCOUNT = "123456789012"
+CALLER = f"arn:aws:iam::{ACCOUNT}:user/ann"
+ROLE = f"arn:aws:iam::{ACCOUNT}:role/worker"
+CIDRS = {443: "10.0.0.0/16", 8080: "10.0.0.5/32", 22: "0.0.0.0/0"}
+
+
+def _error(code: str) -> ClientError:
+    return ClientError({"Error": {"Code": code, "Message": code}}, "Call")
+
+
+def _etag(body: bytes) -> str:
+    return hashlib.sha256(body).hexdigest()[:16]
+
+
+class MemoryAws:
+    """Answers botocore calls. The state and reports buckets share `objects`; their keys do not overlap.
+
+    Attributes:
+        live: The queue's visibility timeout, the group's open port and the function's code version.
+        fault: Calls fail if `Operation key` starts with this. With the prefix `late `, only from the moment
+            an alert is delivered.
+    """
+
+    def __init__(self) -> None:
+        self.objects: dict[str, bytes] = {}
+        self.messages: list[dict[str, str]] = []
+        self.live = {"Queue": 30, "Group": 443, "Function": 1}
+        self.fault = ""
+
+    def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        self._check_fault(operation, request)
+        if operation == "Publish":
+            self.messages.append(json.loads(request["Message"]))
+            self.fault = self.fault.removeprefix("late ")
+            self._check_fault(operation, request)
+            return {}
+        response = self._call_s3(operation, request) if "Bucket" in request else self._read(operation)
+        headers = {"x-amz-bucket-region": "us-east-1"}
+        return {**response, "ResponseMetadata": {"HTTPStatusCode": 200, "HTTPHeaders": headers}}
+
+    def _check_fault(self, operation: str, request: dict[str, Any]) -> None:
+        if self.fault and f"{operation} {request.get('Key', '')}".startswith(self.fault):
+            raise _error("InternalError")
+
+    def _call_s3(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if "Key" not in request:
+            return {
+                "Contents": [
+                    {"Key": key, "ETag": _etag(body), "LastModified": datetime.now(UTC)}
+                    for key, body in sorted(self.objects.items())
+                    if key.startswith(request.get("Prefix", ""))
+                ]
+            }
+        key = request["Key"]
+        body = self.objects.get(key)
+        if body is not None and (
+            "IfNoneMatch" in request or request.get("IfMatch") not in (None, _etag(body))
+        ):
+            raise _error("PreconditionFailed")
+        if operation == "PutObject" and (body is not None or "IfMatch" not in request):
+            body = self.objects[key] = request["Body"]
+        if body is None:
+            raise _error("NoSuchKey")
+        if operation == "DeleteObject":
+            del self.objects[key]
+        return {"Body": io.BytesIO(body), "ETag": _etag(body)}
+
+    def _read(self, operation: str) -> dict[str, Any]:
+        if operation in ("GetPolicy", "GetFunctionEventInvokeConfig"):
+            raise _error("ResourceNotFoundException")
+        port = self.live["Group"]
+        rule = {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "IpRanges": [{"CidrIp": CIDRS[port]}]}
+        function = {"FunctionName": "worker", "Role": ROLE, "CodeSha256": f"v{self.live['Function']}"}
+        responses: dict[str, dict[str, Any]] = {
+            "GetCallerIdentity": {"Account": ACCOUNT, "Arn": CALLER, "UserId": "AIDAANN"},
+            "GetQueueAttributes": {"Attributes": {"VisibilityTimeout": str(self.live["Queue"])}},
+            "DescribeSecurityGroups": {"SecurityGroups": [{"GroupId": "sg-1", "IpPermissions": [rule]}]},
+            "GetFunction": {"Configuration": function},
+            "GetQueueUrl": {"QueueUrl": "changes"},
+        }
+        return responses.get(operation, {})

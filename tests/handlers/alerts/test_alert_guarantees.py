@@ -1,0 +1,225 @@
+"""End reasons, suppression, reminders, the ignore file and corrupt objects, through the scanner handler."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from infra.config.reminders import build_reminder_environment
+from tests.handlers.alerts.memory_aws import CALLER
+from tests.handlers.alerts.watched_stack import (
+    HISTORY,
+    IGNORE_FILE,
+    IGNORE_GROUP,
+    INDEX,
+    LEASE,
+    LOCK,
+    SNAPSHOT,
+    STATE,
+    WatchedStack,
+)
+
+FUTURE = "9999-01-01T00:00:00Z"
+
+
+def edit(stack: WatchedStack, fault: str = "", **values: int) -> list[dict[str, Any]]:
+    stack.live |= values
+    return stack.scan(fault=fault)
+
+
+def get_kinds(entries: list[dict[str, Any]]) -> list[str]:
+    return [entry["kind"] for entry in entries]
+
+
+def _remove_queue(stack: WatchedStack) -> None:
+    del stack.template["Queue"]
+    stack.deploy()
+
+
+def _replace_queue(stack: WatchedStack) -> None:
+    stack.physical_ids["Queue"] += "-2"
+    stack.live["Queue"] = 30
+    stack.deploy()
+
+
+@pytest.mark.parametrize(
+    ("name", "end", "state", "text"),
+    [
+        ("Queue", lambda s: (s.live.update(Queue=30), s.deploy()), "resolved", "expected value again"),
+        ("Queue", lambda s: s.revert("Queue", 30), "reverted", "approved revert"),
+        ("Queue", lambda s: s.accept("Queue"), "accepted", f"{CALLER} accepted"),
+        ("Queue", lambda s: s.deploy(Queue=5), "declared", "template changed"),
+        ("Queue", _remove_queue, "removed", "left the stack"),
+        ("Queue", _replace_queue, "replaced", "replaced the resource"),
+        ("Function", lambda s: s.live.update(Function=1), "resolved", "expected value again"),
+        ("Function", lambda s: s.deploy(Function=2), "declared", "template changed"),
+        ("Function", lambda s: s.accept("Function"), "accepted", f"{CALLER} accepted"),
+    ],
+)
+def test_alert_says_why_a_finding_ended(
+    stack: WatchedStack, name: str, end: Callable[[WatchedStack], object], state: str, text: str
+) -> None:
+    stack.live[name] = 5
+    stack.scan()
+    end(stack)
+    (alert,) = stack.scan()
+    assert (alert["kind"], [entry["state"] for entry in alert["over"]]) == ("resolved", [state])
+    assert text in stack.messages[0]["email"]
+    assert not stack.scan()
+
+
+def test_edit_that_returns_after_a_revert_alerts_again(stack: WatchedStack) -> None:
+    edit(stack, Queue=5)
+    stack.revert("Queue", 30)
+    assert get_kinds(edit(stack, Queue=5)) == ["drift"]
+
+
+def test_ignoring_undeclared_values_resolves_nothing(stack: WatchedStack) -> None:
+    edit(stack, Function=5)
+    assert not stack.scan(undeclared="ignore")
+
+
+@pytest.mark.parametrize(("value", "kind"), [(90, "drift"), (30, "resolved")])
+def test_change_during_a_deployment_is_alerted_after_it(stack: WatchedStack, value: int, kind: str) -> None:
+    edit(stack, Queue=5)
+    stack.lock()
+    assert not edit(stack, Queue=value)
+    del stack.objects[LOCK]
+    assert get_kinds(stack.scan()) == [kind]
+
+
+@pytest.mark.parametrize(
+    "fault", ["PutObject findings/", "PutObject", "late PutObject findings/", "late Publish"]
+)
+def test_resolved_is_never_the_last_alert_while_drifted(stack: WatchedStack, fault: str) -> None:
+    alerts = edit(stack, Queue=5) + edit(stack, fault, Queue=30) + edit(stack, Queue=5)
+    assert alerts[-1]["kind"] == "drift"
+
+
+def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
+    assert get_kinds(edit(stack, "PutObject findings/", Queue=5)) == ["drift"]
+    (alert,) = edit(stack, Queue=30)
+    assert (alert["exitStatus"], get_kinds(alert["notices"])) == (0, ["historyNotSaved"])
+
+
+class TestFlapping:
+    @pytest.fixture(autouse=True)
+    def _flap(self, stack: WatchedStack) -> None:
+        alerts = [alert for port in (8080, 443) * 4 for alert in edit(stack, Group=port)]
+        assert ["flapping" in alert for alert in alerts] == [False] * 4 + [True]
+
+    def test_critical_findings_are_never_suppressed(self, stack: WatchedStack) -> None:
+        assert all(edit(stack, Group=port) for port in (22, 443) * 3)
+
+    def test_end_is_alerted_once_stable(self, stack: WatchedStack) -> None:
+        stack.wait(25)
+        assert get_kinds(stack.scan()) == ["resolved"]
+
+    def test_reminders_continue(self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv(*build_reminder_environment({"all": "2h", "critical": "9d"}).popitem())
+        assert not edit(stack, Group=8080)
+        stack.wait(2)
+        assert [alert["repeat"] for alert in stack.scan()] == [True]
+
+
+def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(*build_reminder_environment({"all": "every-scan"}).popitem())
+    assert not stack.scan()
+    stack.lock()
+    for fault, status in [("GetQueueAttributes", 2)] * 2 + [("", 1)] * 2:
+        assert [alert["exitStatus"] for alert in edit(stack, fault, Queue=5)] == [status]
+
+
+class TestIgnoreFile:
+    def test_each_change_alerts_once(self, stack: WatchedStack) -> None:
+        for body in (IGNORE_GROUP, b""):
+            stack.objects[IGNORE_FILE] = body
+            (alert,) = stack.scan(fault="Publish") + stack.scan()
+            assert (alert["kind"], get_kinds(alert["notices"])) == ("notice", ["rulesChanged"])
+            assert "being migrated" in stack.messages[0]["email"]
+            assert not stack.scan()
+
+    @pytest.mark.parametrize(
+        "body", [IGNORE_GROUP, IGNORE_GROUP.replace(b"[[ignore]]", b'[[severity]]\nlevel = "low"')]
+    )
+    def test_hiding_a_critical_finding_alerts_once(self, stack: WatchedStack, body: bytes) -> None:
+        stack.objects[IGNORE_FILE] = body
+        stack.scan()
+        (alert,) = edit(stack, Group=22) + stack.scan(only="Queue") + stack.scan()
+        assert (alert["severity"], get_kinds(alert["notices"])) == ("critical", ["findingHidden"])
+
+    def test_invalid_file_does_not_stop_the_scan(self, stack: WatchedStack) -> None:
+        stack.objects[IGNORE_FILE] = b"[[ignore"
+        (alert,) = edit(stack, Group=22) + stack.scan()
+        assert (alert["kind"], get_kinds(alert["notices"])) == ("drift", ["corruptObject"])
+
+    def test_secret_in_a_rule_is_neither_sent_nor_stored(
+        self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        # The scanner's own secret access key is a registered secret.
+        monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", secret := "planted-secret-" * 3)
+        stack.objects[IGNORE_FILE] = IGNORE_GROUP.replace(b"migrated", secret.encode())
+        (alert,) = edit(stack, Group=22)
+        del stack.objects[IGNORE_FILE]
+        assert len(alert["notices"]) == 2
+        assert secret not in repr((stack.messages, stack.objects))
+
+
+def iter_damaged(value: Any, garbage: Any) -> Iterator[Any]:
+    """Yield a copy of a JSON value for each field, with that field replaced."""
+    yield garbage
+    if isinstance(value, dict):
+        for key, item in value.items():
+            yield from ({**value, key: damaged} for damaged in iter_damaged(item, garbage))
+    elif isinstance(value, list) and value:
+        yield from ([damaged, *value[1:]] for damaged in iter_damaged(value[0], garbage))
+
+
+class TestCorruptObjects:
+    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, LEASE, INDEX])
+    def test_one_alert_a_working_scan_and_a_copy(self, stack: WatchedStack, key: str) -> None:
+        edit(stack, Function=5)
+        stack.objects[key] = b"{hunter2"
+        (alert,) = stack.scan() + stack.scan()
+        (copy,) = (name for name, body in stack.objects.items() if b"hunter2" in body)
+        assert (alert["kind"], alert["over"], stack.response["exitStatus"]) == ("drift", [], 1)
+        assert key in alert["notices"][0]["message"]
+        assert copy in alert["notices"][0]["message"]
+
+    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, LEASE])
+    def test_object_is_kept_if_the_copy_fails(self, stack: WatchedStack, key: str) -> None:
+        stack.objects[key] = b"{"
+        assert edit(stack, "PutObject reports/", Queue=5)
+        assert stack.objects[key] == b"{"
+
+    @pytest.mark.parametrize(
+        ("key", "garbage"), [(HISTORY, FUTURE), (HISTORY, ""), (SNAPSHOT, {}), (LEASE, FUTURE), (LEASE, "z")]
+    )
+    def test_no_field_stops_scans_or_resolves_a_finding(
+        self, stack: WatchedStack, key: str, garbage: Any
+    ) -> None:
+        edit(stack, "DeleteObject", Function=5)
+        stack.wait(1)
+        objects = dict(stack.objects)
+        for damaged in iter_damaged(json.loads(objects[key]), garbage):
+            stack.objects = {**objects, key: json.dumps(damaged).encode()}
+            assert not any(alert["over"] for alert in stack.scan()), damaged
+            assert stack.response.get("exitStatus") == 1, damaged
+
+    def test_finding_stays_open_without_any_snapshot(self, stack: WatchedStack) -> None:
+        edit(stack, Function=5, Queue=5)
+        stack.objects = {key: body for key, body in stack.objects.items() if not key.startswith(SNAPSHOT)}
+        (alert,) = stack.scan() + edit(stack, Queue=30)
+        assert (alert["kind"], alert["unverified"][0]["logicalId"]) == ("incomplete", "Function")
+        stack.deploy(Function=2)
+        assert get_kinds(stack.scan()) == ["resolved"]
+
+    @pytest.mark.parametrize("resources", [None, [], {"Queue": 1}])
+    def test_unreadable_state_resolves_nothing(self, stack: WatchedStack, resources: Any) -> None:
+        edit(stack, Queue=5)
+        stack.objects[STATE] = json.dumps({"version": 8, "resources": resources}).encode()
+        (alert,) = stack.scan() + stack.scan()
+        assert (alert["kind"], alert["over"]) == ("incomplete", [])

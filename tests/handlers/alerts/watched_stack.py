@@ -1,0 +1,121 @@
+"""A stack in the in-memory account, watched by the real scanner handler."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import StackId
+from driftwarden.reports.history.lifecycle import mark_reverted
+from driftwarden.reports.history.store import load_history, update_history
+from driftwarden.reports.storage import keys
+from driftwarden.reports.storage.s3 import ReportBucket
+from scan_stack.handler import handler
+from tests.handlers.alerts.memory_aws import ACCOUNT, CIDRS, ROLE, MemoryAws
+from tests.support.cli import invoke_cli_without_capsys
+
+STACK = StackId(ACCOUNT, "us-east-1", "Shop")
+STATE, LOCK = "cdkd/Shop/us-east-1/state.json", "cdkd/Shop/us-east-1/lock.json"
+IGNORE_FILE = "cdkd/_driftwarden/ignore.toml"
+HISTORY, LEASE = keys.build_history_key(STACK), keys.build_lease_key(STACK)
+SNAPSHOT, INDEX = keys.build_snapshot_key(STACK), keys.build_resource_index_key(STACK)
+IGNORE_GROUP = b'[[ignore]]\nlogical_id = "Group"\npath = "*"\nreason = "being migrated"\n'
+PATHS = {"Queue": "VisibilityTimeout", "Group": "SecurityGroupIngress", "Function": "CodeSha256"}
+_TYPES = {"Queue": "AWS::SQS::Queue", "Group": "AWS::EC2::SecurityGroup", "Function": "AWS::Lambda::Function"}
+
+
+def _build_properties(name: str, value: int) -> dict[str, Any]:
+    if name == "Queue":
+        return {"VisibilityTimeout": value}
+    if name == "Group":
+        rule = {"IpProtocol": "tcp", "FromPort": value, "ToPort": value, "CidrIp": CIDRS[value]}
+        return {"SecurityGroupIngress": [rule]}
+    return {"Role": ROLE, "Code": {"S3Bucket": "assets", "S3Key": f"{value}.zip"}}
+
+
+class WatchedStack(MemoryAws):
+    """The actions of cdkd, people and the scheduler. `template` has the declared form of `live`."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        super().__init__()
+        monkeypatch.setattr("botocore.client.BaseClient._make_api_call", self.call)
+        self.template = dict(self.live)
+        queue_url = f"https://sqs.us-east-1.amazonaws.com/{ACCOUNT}/orders"
+        self.physical_ids = {"Queue": queue_url, "Group": "sg-1", "Function": "worker"}
+        self.response: dict[str, Any] = {}
+        self._counter = 0
+        self.deploy()
+
+    def deploy(self, **declared: int) -> None:
+        """Apply the values that differ from the template, then capture every resource again, as cdkd does."""
+        self.live |= {name: value for name, value in declared.items() if self.template.get(name) != value}
+        self.template |= declared
+        self._counter += 1
+        resources = {
+            name: {
+                "resourceType": _TYPES[name],
+                "physicalId": self.physical_ids[name],
+                "properties": _build_properties(name, value),
+                "observedProperties": {
+                    k: v for k, v in _build_properties(name, self.live[name]).items() if k != "Code"
+                },
+            }
+            for name, value in self.template.items()
+        }
+        state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "lastModified": self._counter}
+        self.objects[STATE] = json.dumps({**state, "resources": resources}).encode()
+
+    def scan(self, *, only: str = "", fault: str = "", **event: Any) -> list[dict[str, Any]]:
+        """Invoke the scanner and return the alerts that it delivered. `response` is empty if it raised."""
+        self._counter += 1
+        self.messages, self.fault, self.response = [], fault, {}
+        context: Any = SimpleNamespace(
+            function_name="scanner",
+            memory_limit_in_mb=512,
+            invoked_function_arn=f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:scanner",
+            aws_request_id=f"scan-{self._counter}",
+            get_remaining_time_in_millis=lambda: 900_000,
+        )
+        touched = [{"logicalId": only, "at": datetime.now(UTC).isoformat()}] if only else []
+        with suppress(DriftwardenError):
+            self.response = handler(
+                {"stack": "Shop", "region": "us-east-1", "touched": touched, **event}, context
+            )
+        self.fault = ""
+        return [json.loads(message["sqs"]) for message in self.messages]
+
+    def accept(self, name: str) -> None:
+        result = invoke_cli_without_capsys("drift", "Shop", "--strict", "--accept", "--only", name, "-y")
+        assert result.status == 0, result.said
+
+    def revert(self, name: str, value: int) -> None:
+        """Restore a value and update the history, as the approval gate does."""
+        self.live[name] = value
+        bucket, now = ReportBucket(get_default_clients(), "reports"), format_timestamp(datetime.now(UTC))
+        stored = load_history(bucket, STACK)
+        if stored.history.open_findings:
+            update_history(bucket, STACK, stored, lambda old: mark_reverted(old, {(name, PATHS[name])}, now))
+
+    def lock(self) -> None:
+        now = int(time.time() * 1000)
+        lock = {"owner": "ci", "operation": "deploy", "timestamp": now, "expiresAt": now + 3_600_000}
+        self.objects[LOCK] = json.dumps(lock).encode()
+
+    def wait(self, hours: float) -> None:
+        """Advance the clock by moving the times in the history and the lease back."""
+
+        def shift(match: re.Match[bytes]) -> bytes:
+            return (datetime.fromisoformat(match[0].decode()) - timedelta(hours=hours)).isoformat().encode()
+
+        for key in self.objects.keys() & {HISTORY, LEASE}:
+            self.objects[key] = re.sub(rb"2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\d", shift, self.objects[key])
