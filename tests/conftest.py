@@ -17,11 +17,11 @@ from urllib.parse import unquote_plus
 
 import botocore.endpoint
 import pytest
+from hypothesis import HealthCheck, settings
 
 from driftwarden.scan.read import quotas, scheduler
 from tests.support.emulated import emulate_sooner
 from tests.support.once import work_out_once
-from tests.support.workers import compile_a_part
 
 BASE64_RUN = re.compile(r"[A-Za-z0-9+/_-]{8,}")
 JSON_ESCAPE = re.compile(r"\\(?:u([0-9a-fA-F]{4})|([\"\\\\/bfnrt']))")
@@ -32,9 +32,9 @@ DEPTH = 3
 
 work_out_once()
 
-
-def pytest_sessionstart(session: pytest.Session) -> None:
-    compile_a_part(session.config)
+# A loaded machine must not fail a property test.
+settings.register_profile("no-deadline", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.load_profile("no-deadline")
 
 
 @pytest.hookimpl(trylast=True)

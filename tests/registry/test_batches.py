@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
+import pytest
 from botocore.model import ListShape, Shape, StructureShape
 
 from driftwarden.core.model import ABSENT
@@ -14,13 +15,14 @@ from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
-from tests.checks import Checks
 from tests.registry.service_models import build_full_response, find_shape, get_operation_model
 from tests.registry.test_declarations import find_unknown_fields, get_result_shape, load_iam_actions
 
 BATCHES = [(spec, batch) for spec in registry.list_types() for batch in spec.batches]
 
-each_batch = Checks()
+each_batch = pytest.mark.parametrize(
+    ("spec", "batch"), BATCHES, ids=[f"{spec.name}-{batch.operation}" for spec, batch in BATCHES]
+)
 
 
 def get_service(spec: ResourceType, batch: BatchRead) -> str:
@@ -135,8 +137,3 @@ def test_cached_path_has_same_shape_as_call_result() -> None:
         assert list_field_names(get_result_shape(spec, call)) == list_field_names(cached_shape), (
             f"{spec.name}: {call.cached_path}"
         )
-
-
-test_each_batch = each_batch.over(
-    {f"{spec.name}-{batch.operation}": (spec, batch) for spec, batch in BATCHES}
-)

@@ -18,14 +18,13 @@ from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Unset, as_is
-from tests.checks import Checks
 from tests.registry.service_models import find_shape, get_operation_model, load_paginators
 
 DECLARED = registry.list_types()
 TYPES = tuple(spec for spec in DECLARED if spec.has_reader)
 
-each_declared = Checks()
-each_type = Checks()
+each_declared = pytest.mark.parametrize("spec", DECLARED, ids=lambda spec: spec.name)
+each_type = pytest.mark.parametrize("spec", TYPES, ids=lambda spec: spec.name)
 
 NON_SCHEMA_PROPERTIES: Mapping[tuple[str, str], str] = {
     (
@@ -314,7 +313,3 @@ def test_every_permission_exists(spec: ResourceType) -> None:
         action = call.action or get_iam_action(get_service(spec, call), call.operation)
         listed = action.lower() in load_iam_actions() or action in UNLISTED_IAM_ACTIONS
         assert listed, f"{call.operation}: there is no IAM action {action}"
-
-
-test_each_declared_type = each_declared.over({spec.name: (spec,) for spec in DECLARED})
-test_each_type_that_is_read = each_type.over({spec.name: (spec,) for spec in TYPES})

@@ -7,13 +7,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+import pytest
 from botocore.model import ListShape, MapShape, Shape, StructureShape
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
-from tests.checks import Checks
 from tests.registry.service_models import get_operation_model, load_service_model
 
 MAX_UNDOCUMENTED_FACTS: Final = 26
@@ -21,8 +21,10 @@ MAX_UNDOCUMENTED_FACTS: Final = 26
 
 _REFERENCE: Final = re.compile(r"\b([A-Z]\w+) reference\b")
 
-each_type = Checks()
-each_type_of_a_service = Checks()
+each_type = pytest.mark.parametrize("spec", list_types(), ids=lambda spec: spec.name)
+each_type_of_a_service = pytest.mark.parametrize(
+    "spec", [spec for spec in list_types() if spec.service], ids=lambda spec: spec.name
+)
 
 
 def iter_facts(spec: ResourceType, path: str, prop: Prop) -> Iterator[str]:
@@ -141,9 +143,3 @@ def test_scalable_dimensions_exist() -> None:
     } - {""}
     assert dimensions <= set(known)
     assert len(dimensions) > 1
-
-
-test_each_type = each_type.over({spec.name: (spec,) for spec in list_types()})
-test_each_type_of_a_service = each_type_of_a_service.over(
-    {spec.name: (spec,) for spec in list_types() if spec.service}
-)

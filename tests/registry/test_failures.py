@@ -19,13 +19,12 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.checks import Checks
 from tests.registry.service_models import build_full_response
 
 TYPES = tuple(spec for spec in registry.list_types() if spec.has_reader)
 TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read_calls)
 
-each_type = Checks()
+each_type = pytest.mark.parametrize("spec", TYPES_WITH_CALLS, ids=lambda spec: spec.name)
 
 PHYSICAL_IDS = {
     "AWS::AppSync::ApiKey": "x|x",
@@ -219,9 +218,6 @@ def test_not_found_code_is_deletion(spec: ResourceType, monkeypatch: pytest.Monk
     assert {
         code for code, result in results.items() if isinstance(result, LiveResource | ReadFailure)
     } == set()
-
-
-test_each_type = each_type.over({spec.name: (spec,) for spec in TYPES_WITH_CALLS})
 
 
 def test_type_without_calls_has_no_not_found_codes() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+import pytest
 from botocore.model import Shape, StructureShape
 
 from driftwarden.compare.rules import get_type_rules
@@ -19,7 +20,6 @@ from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import CustomWrite, ListWrite, ResourceType, TagWrite, Write
-from tests.checks import Checks
 from tests.registry.service_models import find_shape, get_operation_model
 from tests.registry.test_declarations import (
     UNLISTED_IAM_ACTIONS,
@@ -32,7 +32,7 @@ from tests.registry.test_declarations import (
 
 WRITABLE = tuple(spec for spec in registry.list_types() if spec.has_reader and spec.writes)
 
-each_writable = Checks()
+each_writable = pytest.mark.parametrize("spec", WRITABLE, ids=lambda spec: spec.name)
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 _PER_PROPERTY_PLACEHOLDERS = {"member", "value"}
@@ -177,6 +177,3 @@ def test_writes_never_send_create_only_properties(spec: ResourceType) -> None:
     create_only = set(schema.create_only) if schema else set()
     written = {path for path, prop in spec.properties.items() if prop.writes or prop.remove}
     assert {path for path in written if tuple(path.split(".")) in create_only} == set()
-
-
-test_each_writable_type = each_writable.over({spec.name: (spec,) for spec in WRITABLE})

@@ -8,8 +8,6 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any, cast
 
-from driftwarden.scan.read import scheduler
-from driftwarden.scan.read.width import Width
 from tests.support.once import by
 
 # moto looks at it when it is imported, and would make images that nobody asks for.
@@ -26,7 +24,6 @@ def emulate_sooner() -> None:
     from moto.sns.models import Subscription
 
     _answer_sooner()
-    cast("Any", scheduler).Width = _alone_with(models.botocore_stubber)
     models.RESPONSES_METHODS.clear()  # by which it would stand in for the library requests, too
     boto3.client = _by_caller(boto3.client, models.botocore_stubber)
     backends: Any = base_backend.BaseBackend
@@ -55,13 +52,6 @@ def _answer_sooner() -> None:
     cast("Any", errors).ErrorLookupFactory = cache(errors.ErrorLookupFactory)
     by_host = by(lambda request: request.headers.get("host") or request.url, buckets.subdomain_based_buckets)
     buckets.subdomain_based_buckets = staticmethod(by_host)
-
-
-def _alone_with(emulated: Any) -> Callable[[int], Width]:
-    """How many calls of a scan are under way: one, where AWS is emulated by the same Python, which does one
-    thing at a time. More threads would only wait for each other, for a tenth of what a scan costs.
-    """
-    return lambda most: Width(1 if emulated.enabled else most)
 
 
 def _request_id(headers: dict[str, Any]) -> str:

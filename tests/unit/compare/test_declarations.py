@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from driftwarden.compare import name_rules
 from driftwarden.compare.lists import ID_LIST_FORMATS
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -12,11 +14,12 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema, list_known_types
 from driftwarden.resources.spec.comparison import ComparisonKind
-from tests.checks import Checks
 
 MAX_DEPTH = 16
 
-each_described_type = Checks()
+each_described_type = pytest.mark.parametrize(
+    "resource_type", [spec.name for spec in list_types() if spec.properties]
+)
 
 
 def iter_declared_paths(resource_type: str) -> Any:
@@ -141,8 +144,3 @@ def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> No
         types = {context.rules.name for context in reached}
         deep = any(context.pattern.count("Statement") > 1 for context in reached)
         assert len(types) >= 4 or deep, f"{name} is needed by {sorted(types)}: declare it there"
-
-
-test_each_described_type = each_described_type.over(
-    {spec.name: (spec.name,) for spec in list_types() if spec.properties}
-)

@@ -17,7 +17,6 @@ from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from tests.checks import Checks
 from tests.lifecycle.requests import capture_writes, make_resource_state
 from tests.registry import test_coverage, test_declarations, test_evidence, test_writes
 
@@ -38,10 +37,8 @@ Lint = Callable[[ResourceType], None]
 LINTS: Final[tuple[Lint, ...]] = tuple(
     check
     for module in (test_declarations, test_coverage, test_writes, test_evidence)
-    for value in vars(module).values()
-    if isinstance(value, Checks)
-    for check in value.all
-    if list(inspect.signature(check).parameters) == ["spec"]
+    for name, check in vars(module).items()
+    if name.startswith("test_") and list(inspect.signature(check).parameters) == ["spec"]
 )
 
 

@@ -13,11 +13,10 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
-from queue import Empty, SimpleQueue
+from queue import SimpleQueue
 from typing import Any, Final, Generic, TypeVar
 
 from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY
-from driftwarden.scan.read.width import SPAN, Width
 
 MAX_ACTIVE_THREADS: Final = 32
 """Scanning is CPU-bound in the client library beyond this many calls in flight."""
@@ -77,25 +76,17 @@ class ReadScheduler:
         def enqueue_result(job: ReadJob[Any], future: Future[Any]) -> None:
             self._events.put(partial(finish, job, future))
 
-        concurrency = Width(MAX_ACTIVE_THREADS)
         try:
             while len(results) < len(jobs):
-                for job in queues.take(concurrency() - self._active):
+                for job in queues.take(MAX_ACTIVE_THREADS - self._active):
                     self._adjust_active(1)
                     threads.submit(job.run).add_done_callback(partial(enqueue_result, job))
-                self._process_event()
+                handle_event = self._events.get()
+                handle_event()
         finally:
             self._queues = None
             threads.shutdown(wait=True, cancel_futures=True)
         return [results[job] for job in jobs]
-
-    def _process_event(self) -> None:
-        """Process one event, or time out so that the concurrency limit is re-evaluated."""
-        try:
-            event = self._events.get(timeout=SPAN)
-        except Empty:
-            return
-        event()
 
     def run_concurrently(
         self, service: str, region: str, calls: Sequence[Callable[[], T]]
