@@ -35,7 +35,6 @@ LAZY_MODULES: Final = {
     "graphql": "few stacks have a GraphQL schema",
     "jinja2": "the page is rendered after the scan",
     "jsonata": "few resource types need their properties transformed",
-    "tomllib": "most deployments have no file with rules",
 }
 
 

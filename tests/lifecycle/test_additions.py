@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.ignore_rules import parse_rules
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.scan.attribution.events import find_attribution

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.ignore_rules import parse_rules
 from driftwarden.core.model import ABSENT, LiveResource, Path
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation import desired, revert_worker
 from driftwarden.remediation.update import UpdateContext

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.ignore_rules import parse_rules
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation import desired, revert_worker
 from driftwarden.remediation.plan_models import RevertStatus

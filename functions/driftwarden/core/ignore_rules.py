@@ -1,39 +1,16 @@
-"""User-defined rules that ignore changes or override their severity.
-
-A rule file is TOML, with one table per rule:
-
-    [[ignore]]
-    stack = "Shop-*"                        # optional; supports the wildcards `*` and `?`
-    logical_id = "Cache"                    # or type = "AWS::ElastiCache::*"; at least one is required
-    path = 'Parameters."rds.force_ssl"'     # includes nested paths; `*` matches one segment
-    reason = "tuned during the migration"
-    owner = "team-data"                     # optional
-    expires = 2026-03-31                    # optional; the last day on which the rule applies
-
-    [[severity]]
-    type = "AWS::SQS::Queue"                # stack, logical_id, type and path as above; each is optional
-    rule = "D-QUEUE"                        # optional; only changes classified by this built-in rule
-    level = "critical"                      # the new severity: critical, high, medium or low
-    reason = "contains customer orders"
-"""
+"""User-defined rules that ignore changes or override their severity."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import date, datetime
+from datetime import date
 from fnmatch import fnmatchcase
-from typing import Any
 
-from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path, SeverityLevel, StackReport
 
-IGNORE_KEYS = ("stack", "logical_id", "type", "path", "reason", "owner", "expires")
-SEVERITY_KEYS = (*IGNORE_KEYS, "rule", "level")
-RULE_KINDS = ("ignore", "severity")
 PATH_SEGMENT = re.compile(
     r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^"\\]|\\.)*)"|(\*))\]"""
 )
@@ -90,46 +67,6 @@ class SeverityRule(FileRule):
 
     def __str__(self) -> str:
         return f"severity rule {self.number} (line {self.line}: {self.reason})"
-
-
-def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
-    """Parse a TOML rule file. `source` names the file in error messages.
-
-    Raises:
-        ConfigurationError: The file is invalid. The message names the rule and line.
-    """
-    # Imported lazily, because most deployments have no rule file.
-    import tomllib
-
-    try:
-        document = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
-        raise ConfigurationError(f"{source} is not TOML: {error}") from error
-    lines = text.splitlines()
-    unknown = [key for key in document if key not in RULE_KINDS]
-    if unknown:
-        line = _find_line(lines, 0, len(lines), unknown[0])
-        raise ConfigurationError(
-            f"{source}, line {line}: only [[ignore]] and [[severity]] tables belong here, not {unknown[0]!r}"
-        )
-    return tuple(
-        rule for kind in RULE_KINDS for rule in _parse_tables(kind, document.get(kind, []), lines, source)
-    )
-
-
-def _parse_tables(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iterator[FileRule]:
-    if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
-        raise ConfigurationError(f"{source}: write each rule as a separate table under [[{kind}]]")
-    header = re.compile(rf"^\s*\[\[\s*{kind}\s*\]\]")
-    starts = [number for number, line in enumerate(lines) if header.match(line)][: len(tables)]
-    starts += [0] * (len(tables) - len(starts))
-    for number, table in enumerate(tables, start=1):
-        start = starts[number - 1]
-        end = next(
-            (n for n in range(start + 1, len(lines)) if lines[n].lstrip().startswith("[[")), len(lines)
-        )
-        parser = _RuleTable(source, number, table, lines, start, end)
-        yield parser.parse_ignore_rule() if kind == "ignore" else parser.parse_severity_rule()
 
 
 class RuleUsage:
@@ -235,94 +172,6 @@ def _apply_to_finding(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
     )
 
 
-@dataclass(frozen=True, slots=True)
-class _RuleTable:
-    """One TOML table, with its position for error messages."""
-
-    source: str
-    number: int
-    table: Mapping[str, Any]
-    lines: Sequence[str]
-    start: int
-    end: int
-
-    def parse_ignore_rule(self) -> IgnoreRule:
-        self._check_keys(IGNORE_KEYS)
-        if "logical_id" not in self.table and "type" not in self.table:
-            raise self._build_error("logical_id or type is required", "")
-        return IgnoreRule(**self._parse_common_fields(), path=self._parse_path())
-
-    def parse_severity_rule(self) -> SeverityRule:
-        self._check_keys(SEVERITY_KEYS)
-        if not {"logical_id", "type", "path", "rule"} & set(self.table):
-            raise self._build_error("one of logical_id, type, path or rule is required", "")
-        level = self._parse_string("level")
-        if level not in tuple(SeverityLevel):
-            raise self._build_error(f"level must be one of {', '.join(SeverityLevel)}", "level")
-        path = self._parse_path() if "path" in self.table else ()
-        return SeverityRule(
-            **self._parse_common_fields(),
-            path=path,
-            level=SeverityLevel(level),
-            rule=self._parse_string("rule", "").upper(),
-        )
-
-    def _check_keys(self, known: Sequence[str]) -> None:
-        for key in self.table:
-            if key not in known:
-                raise self._build_error(f"unknown key {key!r}; valid keys are {', '.join(known)}", key)
-
-    def _parse_common_fields(self) -> dict[str, Any]:
-        return {
-            "number": self.number,
-            "line": self.start + 1,
-            "stack": self._parse_string("stack", "*"),
-            "logical_id": self._parse_string("logical_id", "*"),
-            "resource_type": self._parse_string("type", "*"),
-            "reason": self._parse_reason(),
-            "owner": self._parse_string("owner", ""),
-            "expires": self._parse_expiry(),
-        }
-
-    def _parse_string(self, key: str, default: str | None = None) -> str:
-        value = self.table.get(key, default)
-        if not isinstance(value, str) or (not value.strip() and default is None):
-            raise self._build_error(f"{key} must be a non-empty string", key)
-        return value
-
-    def _parse_reason(self) -> str:
-        text = self._parse_string("reason")
-        if not has_readable_text(text):
-            raise self._build_error(
-                "reason is not meaningful; explain why the difference is expected", "reason"
-            )
-        return text
-
-    def _parse_path(self) -> Path:
-        text = self._parse_string("path")
-        segments = parse_property_path(text)
-        if not segments:
-            raise self._build_error(
-                f"the path {text!r} is invalid; quote segments that contain dots or brackets", "path"
-            )
-        return segments
-
-    def _parse_expiry(self) -> date | None:
-        value = self.table.get("expires")
-        if isinstance(value, datetime):
-            return value.date()
-        if value is None or isinstance(value, date):
-            return value
-        try:
-            return date.fromisoformat(value)
-        except (TypeError, ValueError) as error:
-            raise self._build_error("expires must be a date, as in 2026-03-31", "expires") from error
-
-    def _build_error(self, message: str, key: str) -> ConfigurationError:
-        line = _find_line(self.lines, self.start, self.end, key) if key else self.start + 1
-        return ConfigurationError(f"{self.source}, rule {self.number}, line {line}: {message}")
-
-
 def parse_property_path(text: str) -> Path:
     """Split a path such as `Rules[0]."a.b"` into segments. Return () if it is invalid."""
     segments: list[str | int] = []
@@ -340,10 +189,3 @@ def parse_property_path(text: str) -> Path:
 
 def _unescape(text: str) -> str:
     return re.sub(r"\\(.)", r"\1", text)
-
-
-def _find_line(lines: Sequence[str], start: int, end: int, key: str) -> int:
-    """Return the 1-based line that sets `key`, or the table's first line."""
-    pattern = re.compile(rf"""^\s*\[*["']?{re.escape(key)}["']?\s*(=|\]|\.)""")
-    matched = (number for number in range(start, end) if pattern.match(lines[number]))
-    return next(matched, start) + 1

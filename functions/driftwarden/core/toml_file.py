@@ -30,22 +30,27 @@ def read_toml(path: Path, model: type[M], *, example: str) -> M:
         text = path.read_text(encoding="utf-8")
     except OSError as error:
         raise ConfigurationError(f"{path}: {error.strerror}. See {example}.") from error
+    return parse_toml(text, model, source=str(path), example=example, folder=path.parent)
+
+
+def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: Path | None = None) -> M:
+    """Validate TOML text as `read_toml` does. `source` names the text in error messages."""
     try:
         values = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        raise ConfigurationError(f"{path}: not valid TOML: {error}") from error
+        raise ConfigurationError(f"{source}: not valid TOML: {error}") from error
     try:
-        return model.model_validate(values, context={"folder": path.parent})
+        return model.model_validate(values, context={"folder": folder})
     except ValidationError as error:
-        raise ConfigurationError(_format_errors(path, text, error, example)) from error
+        raise ConfigurationError(_format_errors(source, text, error, example)) from error
 
 
-def _format_errors(path: Path, text: str, error: ValidationError, example: str) -> str:
+def _format_errors(source: str, text: str, error: ValidationError, example: str) -> str:
     messages = []
     for detail in error.errors(include_url=False):
         key = ".".join(str(part) for part in detail["loc"])
         reason = _describe_error(detail["type"], detail["msg"], key.rpartition(".")[2], example)
-        messages.append(": ".join(filter(None, (f"{path}:{_find_line(text, detail['loc'])}", key, reason))))
+        messages.append(": ".join(filter(None, (f"{source}:{find_line(text, detail['loc'])}", key, reason))))
     return "\n".join(messages)
 
 
@@ -54,10 +59,12 @@ def _describe_error(kind: str, message: str, name: str, example: str) -> str:
         return f"this setting was renamed to {RENAMED_SETTINGS[name]}"
     if kind == "extra_forbidden":
         return f"no such setting; {example} shows all of them"
+    if kind == "list_type":
+        return f"expected a list; write each table under its own [[{name}]] header, or values in brackets"
     return message.removeprefix("Value error, ")
 
 
-def _find_line(text: str, loc: tuple[int | str, ...]) -> int:
+def find_line(text: str, loc: tuple[int | str, ...]) -> int:
     """Return the line number of the key at `loc`, or of its table, or 1.
 
     tomllib keeps no positions, so this searches for headers and keys at the start of a line.
@@ -66,8 +73,8 @@ def _find_line(text: str, loc: tuple[int | str, ...]) -> int:
     nth = 0
     if rest and isinstance(rest[0], int):
         nth, rest = rest[0], rest[1:]
-    key = str(rest[0]) if rest else ""
-    best_line, seen, inside = 1, -1, False
+    key = str(rest[0]) if rest else table
+    best_line, seen, inside = 1, -1, len(loc) == 1
     for number, line in enumerate(text.splitlines(), start=1):
         header = re.match(r"\s*\[\[?\s*([\w.-]+)\s*\]", line)
         if header:

@@ -21,8 +21,9 @@ from driftwarden.core.errors import (
     StateUnreadable,
 )
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
-from driftwarden.core.ignore_rules import FileRule, parse_rules
+from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import Acceptance, OtherStacks, StackRef, StackState, StateOrigin
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.secrets import Redactor
 from driftwarden.state.acceptances import attach_acceptances, save_acceptances
 from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket

@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.ignore_rules import apply_rules, parse_rules
+from driftwarden.core.ignore_rules import apply_rules
 from driftwarden.core.model import Change, Finding, NotComparedCause, Outcome, StackRef, StackReport
+from driftwarden.core.rule_file import parse_rules
 
 TODAY = date(2026, 3, 1)
 RULE = """
@@ -154,16 +155,16 @@ def test_rule_that_matches_in_any_stack_is_used() -> None:
     [
         ("[[ignore]\n", "line 1"),
         ("[ignore]\npath = 'A'\n", r"\[\[ignore\]\]"),
-        ("# ours\n\nrule = 1\n", "line 3"),
-        (RULE.replace("reason", "because"), r"rule 1, line 6: unknown key 'because'"),
-        (RULE.replace('reason = "tuned by hand"', ""), r"rule 1, line 2: reason"),
-        (RULE.replace('reason = "tuned by hand"', 'reason = " "'), r"rule 1, line 6: reason"),
-        (RULE.replace("tuned by hand", "..."), r"rule 1, line 6: reason is not meaningful"),
-        (RULE.replace("2026-03-31", '"soon"'), r"rule 1, line 8: expires"),
-        (RULE.replace('"Parameters"', '"A..B"'), r"rule 1, line 5: the path"),
-        (RULE.replace('"Parameters"', '"A["'), r"rule 1, line 5: the path"),
-        (RULE.replace('logical_id = "Params"\n', ""), r"rule 1, line 2: .*logical_id or type"),
-        (RULE + RULE.replace('"Shop*"', "5"), r"rule 2, line 11: stack"),
+        ("# ours\n\nrule = 1\n", ":3: rule"),
+        (RULE.replace("reason", "because"), r":6: ignore.0.because: no such setting"),
+        (RULE.replace('reason = "tuned by hand"', ""), r":2: ignore.0.reason"),
+        (RULE.replace('reason = "tuned by hand"', 'reason = " "'), r":6: ignore.0.reason"),
+        (RULE.replace("tuned by hand", "..."), r":6: ignore.0.reason: explain"),
+        (RULE.replace("2026-03-31", '"soon"'), r":8: ignore.0.expires"),
+        (RULE.replace('"Parameters"', '"A..B"'), r":5: ignore.0.path"),
+        (RULE.replace('"Parameters"', '"A["'), r":5: ignore.0.path"),
+        (RULE.replace('logical_id = "Params"\n', ""), r":2: ignore.0: logical_id or type"),
+        (RULE + RULE.replace('"Shop*"', "5"), r":11: ignore.1.stack"),
     ],
 )
 def test_a_bad_rule_is_an_error_that_names_file_rule_and_line(text: str, message: str) -> None:

@@ -15,7 +15,6 @@ from pydantic import ValidationError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateUnreadable
-from driftwarden.core.ignore_rules import parse_rules
 from driftwarden.core.json_model import StoredModel
 from driftwarden.core.model import (
     DeletedResource,
@@ -26,6 +25,7 @@ from driftwarden.core.model import (
     StateOrigin,
     UnsupportedResource,
 )
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.remediation.approval.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
@@ -160,10 +160,10 @@ def test_arbitrary_json_is_not_a_gate_document(model: type[StoredModel], value: 
 RULES = """
 [[ignore]]
 stack = "Shop"
-resource = "Queue"
+logical_id = "Queue"
 path = "DelaySeconds"
 reason = "because"
-until = 2030-01-01
+expires = 2030-01-01
 """
 
 

@@ -11,8 +11,9 @@ from typing import Final
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError, UsageError
-from driftwarden.core.ignore_rules import FileRule, parse_rules
+from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import Finding, NotComparedCause, Outcome, StackRef, StackReport, StackState
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets import Redactor

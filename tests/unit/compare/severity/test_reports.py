@@ -10,7 +10,6 @@ import pytest
 from driftwarden.compare.severity import classify_report
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import compute_exit_code
-from driftwarden.core.ignore_rules import parse_rules
 from driftwarden.core.model import (
     Change,
     Finding,
@@ -21,6 +20,7 @@ from driftwarden.core.model import (
     StackRef,
     StackReport,
 )
+from driftwarden.core.rule_file import parse_rules
 from driftwarden.reports.stack import build_stack_object
 from driftwarden.reports.text import format_report
 
@@ -153,11 +153,11 @@ reason = "orders are processed twice"
     @pytest.mark.parametrize(
         ("text", "message"),
         [
-            ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level must be one of critical, high"),
-            ('[[severity]]\nlevel = "low"\nreason = "r"', "path or rule is required"),
-            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason must be a non-empty string"),
-            ('[[severity]]\ntype = "x"\nlevle = "low"', "unknown key 'levle'"),
-            ("severity = 3", r"under \[\[severity\]\]"),
+            ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level: .*'critical', 'high'"),
+            ('[[severity]]\nlevel = "low"\nreason = "why"', "path or rule is required"),
+            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason: Field required"),
+            ('[[severity]]\ntype = "x"\nlevle = "low"', "levle: no such setting"),
+            ("severity = 3", r"its own \[\[severity\]\]"),
         ],
     )
     def test_invalid_override_is_rejected(self, text: str, message: str) -> None:

@@ -36,7 +36,7 @@ RULES: Final = (
     BuiltinRule(
         id="P-EIP",
         types="EC2::Instance EC2::NetworkInterface",
-        paths="**.AssociatePublicIpAddress PublicIp PublicIpAddress",
+        paths="**.AssociatePublicIpAddress",
         when=match_any(turns_on, becomes_set),
         level=SeverityLevel.HIGH,
         reason="reachable from the internet",

@@ -1,0 +1,104 @@
+"""Parse the file of ignore rules and severity overrides.
+
+A rule file is TOML, with one table per rule:
+
+    [[ignore]]
+    stack = "Shop-*"                        # optional; supports the wildcards `*` and `?`
+    logical_id = "Cache"                    # or type = "AWS::ElastiCache::*"; at least one is required
+    path = 'Parameters."rds.force_ssl"'     # includes nested paths; `*` matches one segment
+    reason = "tuned during the migration"
+    owner = "team-data"                     # optional
+    expires = 2026-03-31                    # optional; the last day on which the rule applies
+
+    [[severity]]
+    type = "AWS::SQS::Queue"                # stack, logical_id, type and path as above; each is optional
+    rule = "D-QUEUE"                        # optional; only changes classified by this built-in rule
+    level = "critical"                      # the new severity: critical, high, medium or low
+    reason = "contains customer orders"
+"""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+from typing import Annotated, Any, Self
+
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+
+from driftwarden.core.formatting.sanitize import has_readable_text
+from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, parse_property_path
+from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.core.toml_file import find_line, parse_toml
+
+
+def _parse_path(text: Any) -> Path:
+    if not (isinstance(text, str) and text.strip() and (path := parse_property_path(text))):
+        raise ValueError("expected a property path; quote segments that contain dots or brackets")
+    return path
+
+
+def _check_reason(text: str) -> str:
+    if not has_readable_text(text):
+        raise ValueError("explain why the difference is expected")
+    return text
+
+
+def _parse_date(value: Any) -> date:
+    try:
+        return datetime.fromisoformat(str(value)).date()
+    except ValueError:
+        raise ValueError("expected a date, such as 2026-03-31") from None
+
+
+class _RuleTable(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    stack: str = "*"
+    logical_id: str = "*"
+    resource_type: str = Field(default="*", alias="type")
+    reason: Annotated[str, AfterValidator(_check_reason)]
+    owner: str = ""
+    expires: Annotated[date | None, BeforeValidator(_parse_date)] = None
+
+
+class _IgnoreTable(_RuleTable):
+    path: Annotated[Path, BeforeValidator(_parse_path)]
+
+    @model_validator(mode="after")
+    def _require_selector(self) -> Self:
+        if not self.model_fields_set & {"logical_id", "resource_type"}:
+            raise ValueError("logical_id or type is required")
+        return self
+
+
+class _SeverityTable(_RuleTable):
+    path: Annotated[Path, BeforeValidator(_parse_path)] = ()
+    rule: Annotated[str, AfterValidator(str.upper)] = ""
+    level: SeverityLevel
+
+    @model_validator(mode="after")
+    def _require_selector(self) -> Self:
+        if not self.model_fields_set & {"logical_id", "resource_type", "path", "rule"}:
+            raise ValueError("one of logical_id, type, path or rule is required")
+        return self
+
+
+class _RuleFile(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    ignore: list[_IgnoreTable] = []
+    severity: list[_SeverityTable] = []
+
+
+def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
+    """Parse a TOML rule file. `source` names the file in error messages.
+
+    Raises:
+        ConfigurationError: The file is invalid. The message gives the line and key of each problem.
+    """
+    file = parse_toml(text, _RuleFile, source=source, example="docs/cli.md")
+    kinds = (("ignore", IgnoreRule, file.ignore), ("severity", SeverityRule, file.severity))
+    return tuple(
+        rule_class(number=index + 1, line=find_line(text, (kind, index)), **dict(table))
+        for kind, rule_class, tables in kinds
+        for index, table in enumerate(tables)
+    )
