@@ -185,15 +185,18 @@ def _resolve_identities(
     }
     identities: dict[str, str | None] = {}
     for name, execution in executions.items():
+        identities[name] = None
+        if not execution:
+            continue
         try:
             source = environment.verifier.require_execution(
-                str(execution or ""), environment.revert_arn, environment.decide_arn
+                str(execution), environment.revert_arn, environment.decide_arn
             )
             identities[name] = parse_identity(
                 lookup_execution_caller(environment.clients, source.arn, source.started_at)
             ).arn
-        except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError):
-            identities[name] = None
+        except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
+            logger.warning("Failed to identify the %s: %s", name, error)
     return identities
 
 

@@ -358,7 +358,7 @@ class ApprovalWorkflow(Construct):
             suppress_wildcard_arns(
                 function.role, execution_reason, arns.revert_executions, arns.run_executions
             )
-        for function in (self.recorder, self.executor):
+        for function in (self.requester, self.recorder, self.executor):
             suppress_wildcard_arns(function.role, execution_reason, arns.decide_executions)
         suppress_all_resources(self.planner.role, READ_JUSTIFICATIONS | XRAY_JUSTIFICATION)
         suppress_all_resources(

@@ -77,6 +77,8 @@ def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     # To mark findings as reverted in the history.
     yield _allow(["s3:GetObject", "s3:PutObject"], arns.get_document_arns("findings"))
     yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
+    # To look up the approver, who started the `decide` execution.
+    yield _allow(["states:DescribeExecution"], [arns.decide_executions])
     yield allow_key_use(arns.key, "s3", "sns")
 
 

@@ -107,7 +107,7 @@ def _build_row(record: ResourceState) -> dict[str, Any]:
 @pytest.fixture(scope="module")
 def proxied() -> Iterator[ProxiedEmulator]:
     with ExitStack() as stack:
-        emulator = stack.enter_context(Emulator())
+        emulator = stack.enter_context(Emulator(enforce_iam=False))
         with closing(socket()) as probe:
             probe.bind(("127.0.0.1", 0))
             port = int(probe.getsockname()[1])

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases 
 @pytest.fixture
 def frozen() -> Iterator[Emulator]:
     """Start the frozen cloud and apply edit set a."""
-    emulator = Emulator()
+    emulator = Emulator(enforce_iam=False)
     runpy.run_path(str(GOLDEN / "cloud.py"))["thaw"](emulator.folder, emulator.port, None)
     emulator.settings = {
         "PERSIST_STATE": "1",

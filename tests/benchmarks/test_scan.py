@@ -17,7 +17,7 @@ from tests.e2e.emulator import Emulator
 
 @pytest.fixture(scope="module")
 def stack() -> Iterator[StackState]:
-    with Emulator() as emulator, emulator.as_environment():
+    with Emulator(enforce_iam=False) as emulator, emulator.as_environment():
         yield build(emulator.client)
 
 

@@ -86,7 +86,7 @@ def test_overhead_of_a_scan_without_alerts(
         monkeypatch.setattr(
             owner, name, lambda *a, part=part, work=work, **n: meters[-1].wrap(part, work)(*a, **n)
         )
-    with Emulator() as emulator, emulator.as_environment():
+    with Emulator(enforce_iam=False) as emulator, emulator.as_environment():
         state = build(emulator.client)
         emulator.client("s3").create_bucket(Bucket="reports")
         topic = emulator.client("sns").create_topic(Name="alerts")["TopicArn"]

@@ -160,10 +160,8 @@ class Deployment:
         return "\n".join(lines)
 
     def _create_inboxes(self) -> None:
-        sqs = self._emulator.client("sqs")
-        self._inbox, self._approvals = (
-            str(sqs.create_queue(QueueName=name)["QueueUrl"]) for name in ("on-call-inbox", "approvers-inbox")
-        )
+        self._inbox = self._emulator.create_inbox("on-call-inbox")
+        self._approvals = self._emulator.create_inbox("approvers-inbox")
 
     def _run_cdk(self, *arguments: str) -> None:
         result = subprocess.run(

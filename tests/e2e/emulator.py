@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import boto3
 from botocore.config import Config
@@ -28,14 +28,29 @@ ACCOUNT: Final = "000000000000"
 _TIMEOUT_SECONDS: Final = 60.0
 
 
-class Emulator:
-    """MiniStack in a process group of its own, with its files in a temporary folder."""
+class Denial(NamedTuple):
+    """A request that IAM denied."""
 
-    def __init__(self) -> None:
+    principal: str
+    action: str
+    resource: str
+
+
+class Emulator:
+    """MiniStack in a process group of its own, with its files in a temporary folder.
+
+    With `enforce_iam`, leaving the context fails if IAM denied any request, even one whose error the caller
+    handled. A test that expects denials must collect them with `take_denials`.
+    """
+
+    def __init__(self, *, enforce_iam: bool = True) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="driftwarden-emulator-"))
         self.port = _find_free_port()
         self.endpoint = f"http://127.0.0.1:{self.port}"
-        self.settings: dict[str, str] = {}
+        self._denial_log = self.folder / "denials.jsonl"
+        self._denial_log.touch()
+        self._denials_taken = 0
+        self.settings = {"AUTH": "true", "IAM_DENIAL_LOG": str(self._denial_log)} if enforce_iam else {}
         """Variables for the emulator itself."""
         self._process: subprocess.Popen[bytes] | None = None
 
@@ -65,7 +80,16 @@ class Emulator:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        denials = self.take_denials()
         self.stop()
+        if denials:
+            raise AssertionError("\n".join(["Unexpected IAM denials:", *map(" ".join, denials)]))
+
+    def take_denials(self) -> list[Denial]:
+        """Return the distinct requests that IAM denied since the previous call."""
+        lines = self._denial_log.read_text().splitlines()[self._denials_taken :]
+        self._denials_taken += len(lines)
+        return sorted({Denial(*json.loads(line)) for line in lines})
 
     def stop(self) -> None:
         """End the emulator and every function that it runs, and remove its files."""
@@ -117,6 +141,17 @@ class Emulator:
             aws_secret_access_key="test",
             config=Config(s3={"addressing_style": "path"}, retries={"total_max_attempts": 3}),
         )
+
+    def create_inbox(self, name: str) -> str:
+        """Create a queue that SNS and EventBridge may send to, and return its URL."""
+        statement = {
+            "Effect": "Allow",
+            "Principal": {"Service": ["sns.amazonaws.com", "events.amazonaws.com"]},
+            "Action": "sqs:SendMessage",
+            "Resource": f"arn:aws:sqs:{REGION}:{ACCOUNT}:{name}",
+        }
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+        return str(self.client("sqs").create_queue(QueueName=name, Attributes={"Policy": policy})["QueueUrl"])
 
     def record_calls(self) -> None:
         """Enable the emulator's CloudTrail recording."""

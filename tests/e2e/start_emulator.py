@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import runpy
+from pathlib import Path
 from typing import Any
 
 from ministack.app import main
@@ -23,4 +26,6 @@ if __name__ == "__main__":
     assert ERROR_STATUS in runtime._PYTHON_WORKER_SCRIPT
     runtime._PYTHON_WORKER_SCRIPT = runtime._PYTHON_WORKER_SCRIPT.replace(ERROR_STATUS, OK_STATUS)
     runtime.Worker.invoke = invoke
+    if denial_log := os.environ.get("IAM_DENIAL_LOG"):
+        runpy.run_path(str(Path(__file__).with_name("iam_enforcement.py")))["install"](Path(denial_log))
     main()

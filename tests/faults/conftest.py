@@ -92,7 +92,7 @@ class FaultHarness:
 
 @pytest.fixture(scope="package")
 def shared_harness() -> Iterator[FaultHarness]:
-    with Emulator() as emulator, FaultProxy(emulator.port).running() as proxy:
+    with Emulator(enforce_iam=False) as emulator, FaultProxy(emulator.port).running() as proxy:
         yield FaultHarness(emulator, proxy)
 
 

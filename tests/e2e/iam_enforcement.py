@@ -1,0 +1,64 @@
+"""Correct MiniStack's IAM evaluation where it differs from AWS, and log every denial.
+
+This module runs inside the emulator's process. MiniStack ignores `iam:PassRole`, role paths and the calls
+that services make for the caller; `tests/infra/simulator.py` covers those.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from ministack.core import iam_actions, iam_evaluator
+
+_FIXED_CONTEXT = {"aws:securetransport": "true", "aws:principalorgid": "o-abcdefghij"}
+"""The emulator serves plain HTTP and has no organization."""
+
+_original_enforce = iam_evaluator.enforce
+_original_resolve = iam_evaluator._resolve_condition_key
+_original_lambda_action = iam_actions._lambda_action
+
+
+def install(denial_log: Path) -> None:
+    """Apply the corrections. Each denial is appended to `denial_log` as one line of JSON."""
+
+    def enforce(
+        key: str, action: str, service: str, region: str, resource_arn: str = "*", service_context: Any = None
+    ) -> Any:
+        denial = _original_enforce(key, action, service, region, resource_arn, service_context)
+        if denial:
+            principal = getattr(denial, "principal_arn", key)
+            with denial_log.open("a") as log:
+                log.write(json.dumps([principal, action, resource_arn]) + "\n")
+        elif action == "s3:GetObject" and _is_missing_object(resource_arn):
+            # GetObject reference: without s3:ListBucket, a missing key gives 403 instead of 404.
+            return _original_enforce(key, "s3:ListBucket", service, region, resource_arn.partition("/")[0])
+        return denial
+
+    iam_evaluator.enforce = enforce
+    iam_evaluator._resolve_condition_key = _resolve_condition_key
+    iam_actions._BOTOCORE_SERVICE_MAP["lambda"] = ["lambda"]
+    iam_actions._lambda_action = _get_lambda_action
+
+
+def _is_missing_object(arn: str) -> bool:
+    from ministack.services import s3
+
+    name, _, key = arn.partition(":::")[2].partition("/")
+    bucket = s3._buckets.get(name)
+    return bucket is not None and key not in bucket["objects"]
+
+
+def _resolve_condition_key(name: str, context: Any) -> Any:
+    value = _FIXED_CONTEXT.get(name.lower()) or _original_resolve(name, context)
+    if name.lower() == "aws:principalarn" and ":assumed-role/" in (value or ""):
+        # On AWS, this key holds the role's ARN instead of the session's.
+        return value.rpartition("/")[0].replace(":sts:", ":iam:").replace(":assumed-role/", ":role/")
+    return value
+
+
+def _get_lambda_action(method: str, path: str) -> Any:
+    """Prefer botocore's routes, because MiniStack's own table maps some reads to write actions."""
+    operation = iam_actions._match_rest_action("lambda", method, path, {})
+    return "InvokeFunction" if operation == "Invoke" else operation or _original_lambda_action(method, path)
