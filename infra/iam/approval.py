@@ -13,9 +13,11 @@ from infra.iam.principals import allow_key_use
 from infra.iam.scanner import build_scanner_statements, compact_statements, get_state_bucket_name
 
 TASK_TOKEN_JUSTIFICATION = {
-    "AnswerTokens": "The action has no resource-level permissions. Only this role can read task tokens."
+    "SendTaskSuccess": "The action has no resource-level permissions. Only this role can read task tokens."
 }
-CALLER_LOOKUP_JUSTIFICATION = {"WhoCalled": "cloudtrail:LookupEvents has no resource-level permissions."}
+CALLER_LOOKUP_JUSTIFICATION = {
+    "LookUpCloudTrailEvents": "cloudtrail:LookupEvents has no resource-level permissions."
+}
 """Justifications for `Resource: *`, by Sid prefix."""
 
 
@@ -91,7 +93,7 @@ def build_recorder_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
         resources=[arns.reports],
         conditions={"StringLike": {"s3:prefix": ["approvals/*", "decisions/*"]}},
     )
-    yield iam.PolicyStatement(sid="AnswerTokens", actions=["states:SendTaskSuccess"], resources=["*"])
+    yield iam.PolicyStatement(sid="SendTaskSuccess", actions=["states:SendTaskSuccess"], resources=["*"])
     yield _allow_caller_lookup()
     yield from _allow_execution_verification(
         arns, arns.revert_executions, arns.run_executions, arns.decide_executions
@@ -111,7 +113,9 @@ def build_executor_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
 
 
 def _allow_caller_lookup() -> iam.PolicyStatement:
-    return iam.PolicyStatement(sid="WhoCalled", actions=["cloudtrail:LookupEvents"], resources=["*"])
+    return iam.PolicyStatement(
+        sid="LookUpCloudTrailEvents", actions=["cloudtrail:LookupEvents"], resources=["*"]
+    )
 
 
 def _allow_execution_verification(arns: GateArns, *executions: str) -> Iterator[iam.PolicyStatement]:
@@ -135,9 +139,12 @@ def build_audit_bucket_statements(
     """
     write_actions = ["s3:PutObject*", "s3:DeleteObject*", "s3:Replicate*", "s3:BypassGovernanceRetention"]
     for kind, owner in owners.items():
-        yield _deny(f"Write{kind.capitalize()}", write_actions, arns.get_document_arns(kind), owner)
+        yield _deny(f"DenyWrite{kind.capitalize()}", write_actions, arns.get_document_arns(kind), owner)
     yield _deny(
-        "TaskTokens", ["s3:GetObject", "s3:GetObjectVersion"], arns.get_document_arns("approvals"), reader
+        "DenyTaskTokenReads",
+        ["s3:GetObject", "s3:GetObjectVersion"],
+        arns.get_document_arns("approvals"),
+        reader,
     )
 
 

@@ -24,7 +24,7 @@ _RESOURCE_JUSTIFICATIONS: Final = {
     "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
 }
 _STATE_JUSTIFICATIONS: Final = {
-    "FindBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
+    "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
     "DecryptState": "The state bucket's key is not known in advance. "
     "Use is restricted to that bucket's objects, through S3.",
 }
@@ -64,9 +64,9 @@ def grant_account_read(role: iam.Role, reads: Iterable[iam.ManagedPolicy], *buck
         role.add_managed_policy(policy)
     records = [f"{bucket}/*" for bucket in bucket_arns]
     for sid, actions, resources in (
-        ("AskWho", ["cloudtrail:LookupEvents"], ["*"]),
-        ("FindBuckets", ["s3:ListAllMyBuckets"], ["*"]),
-        ("FindState", ["s3:GetBucketLocation", "s3:ListBucket"], [*bucket_arns]),
+        ("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"]),
+        ("ListBuckets", ["s3:ListAllMyBuckets"], ["*"]),
+        ("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [*bucket_arns]),
         ("ReadState", ["s3:GetObject"], records),
     ):
         role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
@@ -87,7 +87,7 @@ def grant_security_hub_import(scope: Construct, role: iam.Role) -> iam.Policy:
     """Allow `role` to import findings into its account's Security Hub in any region."""
     product = get_security_hub_product_arn("*")
     statement = iam.PolicyStatement(actions=["securityhub:BatchImportFindings"], resources=[product])
-    policy = iam.Policy(scope, "TellSecurityHub", statements=[statement], roles=[role])
+    policy = iam.Policy(scope, "ImportSecurityHubFindings", statements=[statement], roles=[role])
     suppress_wildcard_arns(
         policy, "Findings are imported in the stack's region, which can be any region.", product
     )

@@ -56,7 +56,9 @@ READ_JUSTIFICATIONS = {
 STATE_JUSTIFICATION = "Ownership checks read the state of every stack in the bucket."
 NESTED_STACK_JUSTIFICATION = "Nested stacks are known only at run time. Their names start with `{parent}~`."
 OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern covers only owner topics."
-ATTRIBUTION_JUSTIFICATION = {"AskWho": "cloudtrail:LookupEvents has no resource-level permissions."}
+ATTRIBUTION_JUSTIFICATION = {
+    "LookUpCloudTrailEvents": "cloudtrail:LookupEvents has no resource-level permissions."
+}
 
 
 def get_stack_id(watched: WatchedStack) -> StackId:
@@ -82,7 +84,7 @@ def build_scanner_statements(
     if include_resource_reads:
         yield from build_resource_read_statements(watched)
     if watched.attribution:
-        yield _allow("AskWho", ["cloudtrail:LookupEvents"], ["*"])
+        yield _allow("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"])
     yield from _allow_secret_reads(watched)
 
 
@@ -113,26 +115,28 @@ def build_output_statements(
         f"{outputs.reports}/{key(stack)}"
         for key in (build_history_key, build_snapshot_key, build_snapshot_backup_key)
     ]
-    yield _allow("Remember", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
+    yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
     yield _allow_snapshot_key(watched, outputs)
-    yield _allow("MarkRunning", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
+    yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
     if watched.role_arn:
         account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
         yield _allow(
-            "TellOfAccount", ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], [account_status_arn]
+            "UpdateAccountStatus", ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], [account_status_arn]
         )
-    yield _allow("Alert", ["sns:Publish"], [*outputs.topics, *([outputs.chat] if watched.chat else [])])
+    yield _allow(
+        "PublishAlerts", ["sns:Publish"], [*outputs.topics, *([outputs.chat] if watched.chat else [])]
+    )
     if watched.security_hub and not watched.role_arn:
         yield _allow(
-            "TellSecurityHub",
+            "ImportSecurityHubFindings",
             ["securityhub:BatchImportFindings"],
             [get_security_hub_product_arn(watched.region)],
         )
     if watched.event_bus:
-        yield _allow("TellEvents", ["events:PutEvents"], [get_event_bus_arn(watched.event_bus)])
-    yield _allow("KeepFailedEvents", ["sqs:SendMessage"], [outputs.dead_letter_queue])
+        yield _allow("PublishEvents", ["events:PutEvents"], [get_event_bus_arn(watched.event_bus)])
+    yield _allow("SendToDeadLetterQueue", ["sqs:SendMessage"], [outputs.dead_letter_queue])
     if watched.watch_events:
-        yield _allow("PutOff", ["sqs:GetQueueUrl", "sqs:SendMessage"], [outputs.changes_queue])
+        yield _allow("PostponeScans", ["sqs:GetQueueUrl", "sqs:SendMessage"], [outputs.changes_queue])
     yield allow_key_use(outputs.key, "s3", "sns", "sqs", sid="EncryptOutput")
 
 
@@ -190,7 +194,7 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
     }
     context = {f"kms:EncryptionContext:{name}": value for name, value in purpose.items()}
     return iam.PolicyStatement(
-        sid="SealMemory",
+        sid="UseSnapshotKey",
         actions=["kms:Decrypt", "kms:GenerateDataKey"],
         resources=[outputs.key],
         conditions={
@@ -233,7 +237,7 @@ def _get_state_bucket_arn(watched: WatchedStack, defaults: DeploymentDefaults) -
 
 def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
     bucket = _get_state_bucket_arn(watched, defaults)
-    yield _allow("FindState", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
+    yield _allow("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
     yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched, defaults))
     key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:

@@ -55,23 +55,23 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
     The exceptions are what the executor needs: its documents, logs and key, assuming the revert role,
     verifying the calling execution and notifying approvers.
     """
-    yield _deny("OwnResources", protected, list(_OWN_ARN_PATTERNS), actions=["*"])
-    yield _deny("OwnTopics", protected, ["sns:{here}:{name}-*"], not_actions=["sns:Publish"])
-    yield _deny("OwnRoles", protected, ["iam::{account}:role/{name}-*"], not_actions=["sts:AssumeRole"])
+    yield _deny("DenyOwnResources", protected, list(_OWN_ARN_PATTERNS), actions=["*"])
+    yield _deny("DenyOwnTopics", protected, ["sns:{here}:{name}-*"], not_actions=["sns:Publish"])
+    yield _deny("DenyOwnRoles", protected, ["iam::{account}:role/{name}-*"], not_actions=["sts:AssumeRole"])
     yield _deny(
-        "OwnLogs",
+        "DenyOwnLogs",
         protected,
         ["logs:{here}:log-group:{name}-*", "logs:{here}:log-group:/aws/vendedlogs/states/{name}*"],
         not_actions=["logs:CreateLogStream", "logs:PutLogEvents"],
     )
     yield _deny(
-        "OwnMachines",
+        "DenyOwnStateMachines",
         protected,
         ["states:{here}:stateMachine:{name}-*", "states:{here}:execution:{name}-*:*"],
         not_actions=["states:DescribeExecution", "states:GetExecutionHistory"],
     )
     yield iam.PolicyStatement(
-        sid="OwnBuckets",
+        sid="DenyOwnBuckets",
         effect=iam.Effect.DENY,
         not_actions=["s3:GetObject", "s3:GetObjectVersion", "s3:ListBucket", "s3:PutObject"],
         resources=[
@@ -81,13 +81,13 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
         ],
     )
     yield iam.PolicyStatement(
-        sid="OthersDocuments",
+        sid="DenyOtherObjectWrites",
         effect=iam.Effect.DENY,
         actions=["s3:PutObject"],
         resources=[f"{protected.reports}/{kind}/*" for kind in _PROTECTED_PREFIXES],
     )
     yield iam.PolicyStatement(
-        sid="OwnKey",
+        sid="DenyOwnKey",
         effect=iam.Effect.DENY,
         not_actions=["kms:Decrypt", "kms:GenerateDataKey"],
         resources=[protected.key],

@@ -152,11 +152,11 @@ class ChangeEventPipeline(Construct):
 
     def _build_statements(self) -> Iterator[iam.PolicyStatement]:
         yield iam.PolicyStatement(
-            sid="TakeChanges",
+            sid="ReceiveChangeEvents",
             actions=["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"],
             resources=[self.queue.queue_arn],
         )
-        yield iam.PolicyStatement(sid="ReadNames", actions=["s3:GetObject"], resources=[self._index_arn])
+        yield iam.PolicyStatement(sid="ReadResourceIndex", actions=["s3:GetObject"], resources=[self._index_arn])
         yield iam.PolicyStatement(
             sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
         )

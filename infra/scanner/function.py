@@ -190,9 +190,9 @@ class ScannerFunction(Construct):
     def _grant_self_invoke(self) -> None:
         """Allow shard invocations. A separate policy avoids a dependency cycle with the function."""
         statement = iam.PolicyStatement(
-            sid="LookAtParts", actions=["lambda:InvokeFunction"], resources=[self.function.function_arn]
+            sid="InvokeShards", actions=["lambda:InvokeFunction"], resources=[self.function.function_arn]
         )
-        iam.Policy(self, "Parts", statements=[statement], roles=[self._role])
+        iam.Policy(self, "ShardPolicy", statements=[statement], roles=[self._role])
 
     def _add_failure_destination(self, failures: sqs.IQueue) -> None:
         self.function.configure_async_invoke(

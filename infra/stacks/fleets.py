@@ -119,7 +119,7 @@ class FleetInfrastructure(Construct):
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
         self._coordinator = self._create_function(
-            "Overseer",
+            "Coordinator",
             "coordinate_fleet",
             "discovers fleet stacks and summarizes runs",
             self._build_coordinator_statements(),
@@ -214,10 +214,10 @@ class FleetInfrastructure(Construct):
 
     def _grant_reader_access(self, config: DeploymentConfig) -> None:
         self._reader.add_to_policy(
-            iam.PolicyStatement(sid="FindAccounts", actions=["organizations:ListAccounts"], resources=["*"])
+            iam.PolicyStatement(sid="ListAccounts", actions=["organizations:ListAccounts"], resources=["*"])
         )
         suppress_all_resources(
-            self._reader, {"FindAccounts": "ListAccounts has no resource-level permissions."}
+            self._reader, {"ListAccounts": "ListAccounts has no resource-level permissions."}
         )
         local_fleets = [fleet for fleet in config.fleets if not fleet.role_arns]
         if local_fleets:

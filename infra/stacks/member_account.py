@@ -110,16 +110,16 @@ class MemberStack(cdk.Stack):
         )
 
     def _trust_cli_users(self, role: iam.Role) -> None:
-        """Also trust the principals in the `People` parameter, with any session name."""
+        """Also trust the principals in the `CliPrincipalArns` parameter, with any session name."""
         principals = self._add_parameter(
-            "People",
+            "CliPrincipalArns",
             "Comma-separated ARN patterns of hub account roles and users that may assume the reader role "
             "from the CLI. Leave empty to allow none.",
             r"^$|^arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+(,arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+)*$",
             default="",
         )
         has_principals = cdk.CfnCondition(
-            self, "PeopleNamed", expression=cdk.Fn.condition_not(cdk.Fn.condition_equals(principals, ""))
+            self, "HasCliPrincipals", expression=cdk.Fn.condition_not(cdk.Fn.condition_equals(principals, ""))
         )
         trust_statement = {
             "Effect": "Allow",
@@ -139,7 +139,7 @@ class MemberStack(cdk.Stack):
         value = cdk.CfnParameter(
             self, name, description=description, allowed_values=["yes", "no"], default="no"
         ).value_as_string
-        return cdk.CfnCondition(self, f"{name}Wanted", expression=cdk.Fn.condition_equals(value, "yes"))
+        return cdk.CfnCondition(self, f"{name}Enabled", expression=cdk.Fn.condition_equals(value, "yes"))
 
     def _create_revert_role(self, reads: Sequence[iam.ManagedPolicy]) -> None:
         enabled = self._add_opt_in_condition("AllowReverts", "Whether to create a role for approved reverts.")
@@ -172,5 +172,5 @@ def _deny_own_roles() -> iam.PolicyStatement:
     """Prevent privilege escalation through changes to Driftwarden's own roles."""
     arn_pattern = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
     return iam.PolicyStatement(
-        sid="OwnRoles", effect=iam.Effect.DENY, actions=["iam:*"], resources=[arn_pattern]
+        sid="DenyOwnRoles", effect=iam.Effect.DENY, actions=["iam:*"], resources=[arn_pattern]
     )

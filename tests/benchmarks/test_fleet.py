@@ -115,7 +115,11 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> VirtualClock:
 
 @pytest.fixture
 def fleet(clock: VirtualClock) -> Iterator[tuple[Fleet, AccountThrottler]]:
-    with Emulator(enforce_iam=False) as emulator, FaultProxy(emulator.port).running() as proxy, emulator.as_environment():
+    with (
+        Emulator(enforce_iam=False) as emulator,
+        FaultProxy(emulator.port).running() as proxy,
+        emulator.as_environment(),
+    ):
         stacks, account = Fleet(emulator), AccountThrottler(clock=clock.tick)
         proxy.set_plan(account)
         os.environ["AWS_ENDPOINT_URL"] = proxy.endpoint

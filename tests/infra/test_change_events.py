@@ -98,7 +98,7 @@ def test_watcher_has_least_privilege(
         "xray:PutTelemetryRecords",
         "xray:PutTraceSegments",
     }
-    assert json.dumps(find_statement(policy, "ReadNames")["Resource"]).endswith('"/names/*"]]}')
+    assert json.dumps(find_statement(policy, "ReadResourceIndex")["Resource"]).endswith('"/names/*"]]}')
     assert json.dumps(find_statement(policy, "StartScans")["Resource"]).endswith(
         ':function:Driftwarden-scanners-*"]]}'
     )
@@ -124,9 +124,9 @@ def test_events_are_batched(example: SynthesizedApp) -> None:
 def test_only_event_watched_scanner_writes_index_and_requeues(example: SynthesizedApp) -> None:
     shop, billing = (example.get_scanner_statements(stack) for stack in ("Shop", "Billing"))
     assert "/names/" in json.dumps(find_statement(shop, "WriteReports")["Resource"])
-    assert set(find_statement(shop, "PutOff")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
+    assert set(find_statement(shop, "PostponeScans")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
     assert "names/" not in json.dumps(billing)
-    assert "PutOff" not in {statement.get("Sid") for statement in billing}
+    assert "PostponeScans" not in {statement.get("Sid") for statement in billing}
     functions = example.find_resources("AWS::Lambda::Function")
     for stack, queue in (("Shop", "Driftwarden-changes"), ("Billing", None)):
         variables = find_by_prefix(functions, f"Scan{stack}")["Environment"]["Variables"]

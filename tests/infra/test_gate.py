@@ -297,7 +297,7 @@ class TestRoles:
         policies = [
             p["PolicyDocument"]["Statement"] for p in example.find_resources("AWS::S3::BucketPolicy").values()
         ]
-        (denied,) = (s for p in policies for s in p if s.get("Sid") == "TaskTokens")
+        (denied,) = (s for p in policies for s in p if s.get("Sid") == "DenyTaskTokenReads")
         assert denied["Effect"] == "Deny"
         assert "/approvals/*" in json.dumps(denied["Resource"])
         (role,) = denied["Condition"]["ArnNotEquals"]["aws:PrincipalArn"]["Fn::GetAtt"][:1]

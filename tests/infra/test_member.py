@@ -86,7 +86,7 @@ def test_trust_is_limited_to_deployment_roles_and_session_names(
     template: dict[str, Any], name: str, purposes: list[str]
 ) -> None:
     statement, *others = find_role(template, name)["Properties"]["AssumeRolePolicyDocument"]["Statement"]
-    assert [other["Fn::If"][0] for other in others] == ["PeopleNamed"] * (name == "driftwarden-reader")
+    assert [other["Fn::If"][0] for other in others] == ["HasCliPrincipals"] * (name == "driftwarden-reader")
     conditions = statement["Condition"]
     hub = ["arn:", {"Ref": "AWS::Partition"}, ":iam::", {"Ref": "HubAccountId"}]
     assert statement["Principal"] == {"AWS": {"Fn::Join": ["", [*hub, ":root"]]}}
@@ -109,9 +109,11 @@ def test_listed_users_can_assume_reader_with_external_id(
     ]
     _, statement, fallback = user_trust["Fn::If"]
     assert fallback == {"Ref": "AWS::NoValue"}
-    assert statement["Condition"]["ArnLike"] == {"aws:PrincipalArn": {"Fn::Split": [",", {"Ref": "People"}]}}
+    assert statement["Condition"]["ArnLike"] == {
+        "aws:PrincipalArn": {"Fn::Split": [",", {"Ref": "CliPrincipalArns"}]}
+    }
     assert statement["Condition"]["StringEquals"]["sts:ExternalId"] == {"Ref": "ExternalId"}
-    parameter = template["Parameters"]["People"]
+    parameter = template["Parameters"]["CliPrincipalArns"]
     sso = "arn:aws:iam::111122223333:role/aws-reserved/sso.amazonaws.com/*/AWSReservedSSO_Ops_*"
     assert parameter["Default"] == ""
     assert all(re.fullmatch(parameter["AllowedPattern"], text) for text in ("", sso, f"{sso},{sso}"))
@@ -150,7 +152,7 @@ def test_security_hub_import_is_opt_in(template: dict[str, Any]) -> None:
         for resource in template["Resources"].values()
         if "securityhub:BatchImportFindings" in json.dumps(resource["Properties"])
     ]
-    assert [item["Condition"] for item in importing] == ["ImportFindingsWanted"]
+    assert [item["Condition"] for item in importing] == ["ImportFindingsEnabled"]
     assert template["Parameters"]["ImportFindings"]["Default"] == "no"
 
 
@@ -158,10 +160,10 @@ def test_reverts_are_opt_in(template: dict[str, Any]) -> None:
     assert template["Parameters"]["AllowReverts"]["Default"] == "no"
     reader = find_role(template, "driftwarden-reader")
     conditional = {
-        key for key, item in template["Resources"].items() if item.get("Condition") == "AllowRevertsWanted"
+        key for key, item in template["Resources"].items() if item.get("Condition") == "AllowRevertsEnabled"
     }
     assert reader.get("Condition") is None
-    assert find_role(template, "driftwarden-reverter")["Condition"] == "AllowRevertsWanted"
+    assert find_role(template, "driftwarden-reverter")["Condition"] == "AllowRevertsEnabled"
     unconditional = {key for key in template["Resources"] if key not in conditional}
     written = json.dumps([template["Resources"][key] for key in unconditional])
     assert '"sqs:SetQueueAttributes"' not in written

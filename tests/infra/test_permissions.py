@@ -64,7 +64,7 @@ def test_actions_exist_and_have_no_wildcards(example: SynthesizedApp, stack: str
 
 
 def test_only_sharded_scanner_invokes_itself(example: SynthesizedApp) -> None:
-    resource = json.dumps(find_statement(example.get_scanner_statements("Shop"), "LookAtParts")["Resource"])
+    resource = json.dumps(find_statement(example.get_scanner_statements("Shop"), "InvokeShards")["Resource"])
     assert '"ScanShop' in resource
     assert "Function" in resource
     assert "lambda:InvokeFunction" not in collect_actions(example.get_scanner_statements("Billing"))
@@ -132,7 +132,7 @@ def test_cross_account_scanner_only_assumes_role(example: SynthesizedApp) -> Non
     policy = example.get_scanner_statements("Partner")
     assume = find_statement(policy, "AssumeReader")
     assert assume["Resource"] == "arn:aws:iam::444455556666:role/driftwarden-reader"
-    assert not {"ReadResources", "ReadState", "FindState"} & {s.get("Sid") for s in policy}
+    assert not {"ReadResources", "ReadState", "ListStateBucket"} & {s.get("Sid") for s in policy}
 
 
 def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Path], tmp_path: Path) -> None:
@@ -153,7 +153,10 @@ def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Pa
 
 def test_writes_are_limited_to_own_stack_keys(example: SynthesizedApp) -> None:
     policy = example.get_scanner_statements("Shop")
-    written = [find_statement(policy, sid)["Resource"] for sid in ("WriteReports", "MarkRunning", "Remember")]
+    written = [
+        find_statement(policy, sid)["Resource"]
+        for sid in ("WriteReports", "ManageScanLease", "UpdateHistoryAndSnapshot")
+    ]
     actual = {arn["Fn::Join"][1][1]: arn["Fn::Join"][1][2:] for arn in (*written[0], written[1], *written[2])}
     own = {"Ref": "AWS::AccountId"}
     histories = {f"/{kind}/": [own, "/eu-central-1/Shop/*"] for kind in ("reports", "pages")}
@@ -211,14 +214,14 @@ def test_sink_permissions_are_opt_in_and_scoped(
     policy = example.get_scanner_statements("Shop")
     hub, bus, topics = (
         json.dumps(find_statement(policy, sid)["Resource"])
-        for sid in ("TellSecurityHub", "TellEvents", "Alert")
+        for sid in ("ImportSecurityHubFindings", "PublishEvents", "PublishAlerts")
     )
     assert ":securityhub:eu-central-1:" in hub
     assert "/default" in hub
     assert ":event-bus/default" in bus
     assert "-chat" in topics
     assert "-chat" not in json.dumps(
-        find_statement(example.get_scanner_statements("Billing"), "Alert")["Resource"]
+        find_statement(example.get_scanner_statements("Billing"), "PublishAlerts")["Resource"]
     )
 
 
