@@ -10,6 +10,7 @@ import json
 import re
 import sys
 import zlib
+from functools import cache
 from importlib import metadata
 from pathlib import Path
 from typing import Any
@@ -52,7 +53,7 @@ READ_ACTION = re.compile(
 )
 """Matches read-only IAM actions without wildcards."""
 
-DATA_READ_ACTION = re.compile(r"\w+:Get(?:Object\w*|Item|SecretValue|Parameters?|WebIdentityToken)")
+DATA_READ_ACTION = re.compile(r"[\w-]+:Get(?:Object\w*|Item|SecretValue|\w*Token|StreamKey|Content)")
 """Matches read actions that return customer data rather than configuration."""
 
 DEFAULT = re.compile(
@@ -195,12 +196,27 @@ def is_hexadecimal(node: Json) -> bool:
     return any(HEXADECIMAL.fullmatch(str(branch.get("pattern", ""))) for branch in list_alternatives(node))
 
 
-def list_read_actions(schema: Json) -> list[str]:
-    """Return the IAM actions of the type's Cloud Control read handler."""
-    handler = (schema.get("handlers") or {}).get("read") or {}
-    named = {action for action in handler.get("permissions", ()) if READ_ACTION.fullmatch(action)}
-    split = (action.split(":") for action in named if not DATA_READ_ACTION.fullmatch(action))
+@cache
+def load_iam_actions() -> frozenset[str]:
+    """Load the names of all IAM actions, in lower case."""
+    services = json.loads((SOURCE.parent / "AdditionalSpecs" / "Policies.json").read_text())
+    return frozenset(f"{prefix}:{name}" for prefix, entry in services.items() for name in entry["Actions"])
+
+
+def list_handler_actions(schema: Json, handler: str) -> list[str]:
+    """Return the IAM actions of a Cloud Control handler, without wildcards and names unknown to IAM."""
+    permissions = ((schema.get("handlers") or {}).get(handler) or {}).get("permissions", ())
+    split = (action.split(":") for action in permissions if action.lower() in load_iam_actions())
     return sorted({f"{service.lower()}:{name}" for service, name in split})
+
+
+def list_read_actions(schema: Json) -> list[str]:
+    """Return the read handler's actions that return configuration rather than data."""
+    return [
+        action
+        for action in list_handler_actions(schema, "read")
+        if READ_ACTION.fullmatch(action) and not DATA_READ_ACTION.fullmatch(action)
+    ]
 
 
 def extract_type(schema: Json) -> Json:
@@ -222,6 +238,7 @@ def extract_type(schema: Json) -> Json:
     for word in ("readOnly", "writeOnly", "createOnly", "conditionalCreateOnly", "deprecated"):
         out[word] = sorted(split_pointer(pointer) for pointer in schema.get(f"{word}Properties", ()))
     out["reads"] = list_read_actions(schema)
+    out["updates"] = list_handler_actions(schema, "update")
     if tagging.get("taggable", True) and "tagProperty" in tagging:
         out["tagProperty"] = ".".join(split_pointer(tagging["tagProperty"]))
     return {key: value for key, value in out.items() if value}

@@ -67,7 +67,7 @@ class DriftScanner(Construct):
         """The SNS topic for drift alerts."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
-        scanners = ScannerGroup(self, self.shared) if stacks else None
+        scanners = ScannerGroup(self, self.shared, stacks) if stacks else None
         created = [scanners.add(watched, stacks) for watched in stacks] if scanners else []
         self.changes = self._create_change_pipeline(
             [scanner for scanner in created if scanner.watched.watch_events]

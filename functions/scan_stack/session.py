@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Collection
 from typing import Final
 
 from driftwarden.aws.clients import Clients, build_session_name
+from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.aws.error_codes import get_error_code
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import ResourceState
@@ -63,7 +65,8 @@ def create_resource_clients(
     by_cloud_control = {
         resource.resource_type for resource in readable if select_reader(resource).service == SERVICE
     }
-    scoped = _create_clients(event, build_read_session_policy(types, by_cloud_control))
+    extra_actions = os.environ.get(EXTRA_READ_ACTIONS_ENV_VAR, "").split()
+    scoped = _create_clients(event, build_read_session_policy(types, by_cloud_control, extra_actions))
     try:
         _ = scoped.account_id
     except ConfigurationError as error:

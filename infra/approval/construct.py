@@ -30,9 +30,9 @@ from infra.iam import approval as approval_iam
 from infra.iam.approval import GateArns
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import create_service_principal
+from infra.iam.reads import READ_JUSTIFICATIONS, create_shared_read_policies
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
-    READ_JUSTIFICATIONS,
     STATE_JUSTIFICATION,
     get_state_arns,
     get_state_bucket_name,
@@ -97,6 +97,9 @@ class ApprovalWorkflow(Construct):
             [*self._build_executor_reads(), *approval_iam.build_executor_statements(self._arns)],
             self._build_stack_environment("revert_role_arn") | self._build_approver_environment(),
         )
+        for policy in create_shared_read_policies(self, stacks):
+            policy.attach_to_role(self.planner.role)
+            policy.attach_to_role(self.executor.role)
         for function, role_field in ((self.planner, "role_arn"), (self.executor, "revert_role_arn")):
             text = self._serialize_stack_settings(role_field)
             if len(text) > MAX_ENV_SETTINGS_CHARS:

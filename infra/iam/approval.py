@@ -10,7 +10,9 @@ from aws_cdk import aws_iam as iam
 
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.principals import allow_key_use
-from infra.iam.scanner import build_scanner_statements, compact_statements, get_state_bucket_name
+from infra.iam.reads import build_read_denies
+from infra.iam.scanner import build_scanner_statements, get_state_bucket_name
+from infra.iam.statements import compact_statements
 
 TASK_TOKEN_JUSTIFICATION = {
     "SendTaskSuccess": "The action has no resource-level permissions. Only this role can read task tokens."
@@ -61,6 +63,7 @@ def build_stack_read_statements(
         statement for watched in stacks for statement in build_scanner_statements(watched, defaults)
     )
     yield from compact_statements(statements, "Read")
+    yield from build_read_denies([watched for watched in stacks if not watched.role_arn])
 
 
 def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:

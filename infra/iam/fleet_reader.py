@@ -2,27 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.remediation.permissions import CLOUD_CONTROL_READ, list_batch_actions, list_read_actions
-from driftwarden.resources.registry import list_types
+from infra.config.models import ReadGrants
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
+from infra.iam.reads import (
+    READ_JUSTIFICATIONS,
+    allow_configured_reads,
+    allow_directory_bucket_reads,
+    deny_parameter_decryption,
+)
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
-    allow_read_actions,
-    compact_statements,
     get_security_hub_product_arn,
 )
 
-_RESOURCE_JUSTIFICATIONS: Final = {
-    "Read": "The role reads every stack of the account: the actions are read-only and listed individually.",
-    "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
-    "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
-}
 _STATE_JUSTIFICATIONS: Final = {
     "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
     "DecryptState": "The state bucket's key is not known in advance. "
@@ -30,38 +28,18 @@ _STATE_JUSTIFICATIONS: Final = {
 }
 
 
-def create_managed_policies(
-    scope: Construct, name: str, statements: Iterable[iam.PolicyStatement]
-) -> list[iam.ManagedPolicy]:
-    """Create one managed policy per compacted statement, to stay within IAM's policy size quota."""
-    created = []
-    for statement in compact_statements(statements, name):
-        policy = iam.ManagedPolicy(
-            scope,
-            str(statement.sid),
-            description="Driftwarden: part of an account-wide role's permissions",
-            statements=[statement],
-        )
-        suppress_all_resources(policy, _RESOURCE_JUSTIFICATIONS)
-        created.append(policy)
-    return created
-
-
-def create_read_policies(scope: Construct, extra_types: Iterable[str] = ()) -> list[iam.ManagedPolicy]:
-    """Create managed policies for reading all types that have a reader, plus `extra_types`."""
-    actions = {
-        *collect_actions_for_all_types(list_read_actions),
-        *collect_actions_for_all_types(list_batch_actions),
-        CLOUD_CONTROL_READ,
-    }
-    actions |= {*list_read_actions(extra_types)}
-    return create_managed_policies(scope, "Read", allow_read_actions(actions))
-
-
-def grant_account_read(role: iam.Role, reads: Iterable[iam.ManagedPolicy], *bucket_arns: str) -> None:
-    """Attach the read policies to `role` and allow it to read and decrypt the state buckets."""
+def grant_account_read(
+    role: iam.Role, reads: Iterable[iam.ManagedPolicy], grants: Sequence[ReadGrants], *bucket_arns: str
+) -> None:
+    """Attach the read policies to `role` and allow the configured reads and the state buckets."""
     for policy in reads:
         role.add_managed_policy(policy)
+    for statement in (
+        allow_directory_bucket_reads(),
+        *allow_configured_reads(grants),
+        deny_parameter_decryption(grants),
+    ):
+        role.add_to_policy(statement)
     records = [f"{bucket}/*" for bucket in bucket_arns]
     for sid, actions, resources in (
         ("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"]),
@@ -79,7 +57,7 @@ def grant_account_read(role: iam.Role, reads: Iterable[iam.ManagedPolicy], *buck
             conditions={"StringLike": conditions},
         )
     )
-    suppress_all_resources(role, ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
+    suppress_all_resources(role, READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
     suppress_wildcard_arns(role, "The role reads the records of all stacks of the account.", *records)
 
 
@@ -92,8 +70,3 @@ def grant_security_hub_import(scope: Construct, role: iam.Role) -> iam.Policy:
         policy, "Findings are imported in the stack's region, which can be any region.", product
     )
     return policy
-
-
-def collect_actions_for_all_types(actions: Callable[[Iterable[str]], Sequence[str]]) -> Sequence[str]:
-    """Call `actions` with the names of all resource types that have a reader."""
-    return actions(resource_type.name for resource_type in list_types() if resource_type.has_reader)

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable, Iterator, Mapping
-from collections.abc import Set as AbstractSet
+from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.model import StackId
-from driftwarden.remediation.permissions import CLOUD_CONTROL_READ, list_batch_actions, list_read_actions
 from driftwarden.reports.storage.keys import (
     PAGES,
     REPORTS,
@@ -24,35 +20,10 @@ from driftwarden.reports.storage.keys import (
     build_snapshot_backup_key,
     build_snapshot_key,
 )
-from driftwarden.resources.registry import list_types
 from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.config.state_file import read_state_file
 from infra.iam.principals import allow_key_use
+from infra.iam.reads import build_resource_read_statements
 
-SECRET_READ_ACTIONS = frozenset(
-    {"ssm:GetParameter", "ssm:GetParameters", "ssm:GetParameterHistory", "secretsmanager:GetSecretValue"}
-)
-"""Actions that return secret values. Granted only on configured resources."""
-
-MAX_STATEMENT_ACTIONS = 100
-MAX_STATEMENT_RESOURCES = 20
-
-S3_EXPRESS_SESSION = "s3express:CreateSession"
-"""Required to read directory buckets. Granted for read-only sessions."""
-
-GLOBAL_REGIONS = ("us-east-1", "us-west-2")
-"""Endpoint regions of global services in the `aws` partition; us-west-2 is for Global Accelerator."""
-
-GLOBAL_SERVICES = frozenset({"budgets", "cloudfront", "globalaccelerator", "iam", "organizations", "route53"})
-"""IAM prefixes of global services. Writes to other services are limited to the stack's region."""
-
-READ_JUSTIFICATIONS = {
-    "Read": "The resources are known only at run time, and list actions have no resource-level permissions. "
-    "The actions are read-only, listed individually and restricted by region.",
-    "ReadDirectoryBuckets": "The buckets are known only at run time. "
-    "Sessions are read-only and restricted by region.",
-}
-"""Justifications for `Resource: *`, by Sid prefix."""
 STATE_JUSTIFICATION = "Ownership checks read the state of every stack in the bucket."
 NESTED_STACK_JUSTIFICATION = "Nested stacks are known only at run time. Their names start with `{parent}~`."
 OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern covers only owner topics."
@@ -68,24 +39,23 @@ def get_stack_id(watched: WatchedStack) -> StackId:
 
 
 def build_scanner_statements(
-    watched: WatchedStack, defaults: DeploymentDefaults, *, include_resource_reads: bool = True
+    watched: WatchedStack, defaults: DeploymentDefaults
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to read a stack's state, secrets and live resources.
+
+    The role also needs `create_shared_read_policies` and `build_read_denies`.
 
     Args:
         watched: The stack. If it has a `role_arn`, only `sts:AssumeRole` is granted.
         defaults: Deployment defaults.
-        include_resource_reads: False if shared managed policies already grant the resource reads.
     """
     if watched.role_arn:
         yield _allow("AssumeReader", ["sts:AssumeRole"], [watched.role_arn])
         return
     yield from _allow_state_reads(watched, defaults)
-    if include_resource_reads:
-        yield from build_resource_read_statements(watched)
+    yield from build_resource_read_statements(watched)
     if watched.attribution:
         yield _allow("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"])
-    yield from _allow_secret_reads(watched)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -244,115 +214,5 @@ def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> I
         yield allow_key_use(key, "s3", write=False, sid="DecryptState")
 
 
-def uses_default_read_policy(watched: WatchedStack) -> bool:
-    """Return whether the stack has no read overrides and can share the policy for all types."""
-    overrides = (watched.role_arn, watched.resource_types, watched.state_file, watched.extra_read_actions)
-    return watched.batch_reads and not any(overrides)
-
-
-def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    """Yield statements that allow reading the stack's resource types in its region and global regions."""
-    types = get_resource_types(watched)
-    actions = {*list_read_actions(types), *watched.extra_read_actions, CLOUD_CONTROL_READ}
-    if watched.batch_reads:
-        actions |= {*list_batch_actions(types)}
-    yield from allow_read_actions(actions, {"aws:RequestedRegion": sorted({watched.region, *GLOBAL_REGIONS})})
-
-
-def allow_read_actions(
-    actions: AbstractSet[str], conditions: Mapping[str, list[str]] | None = None
-) -> Iterator[iam.PolicyStatement]:
-    """Yield statements that allow `actions` on all resources, except those that return secrets.
-
-    `conditions` become a `StringEquals` block.
-    """
-    conditions = conditions or {}
-    yield iam.PolicyStatement(
-        sid="ReadResources",
-        actions=sorted(actions - SECRET_READ_ACTIONS - {S3_EXPRESS_SESSION}),
-        resources=["*"],
-        conditions={"StringEquals": conditions} if conditions else None,
-    )
-    if S3_EXPRESS_SESSION in actions:
-        yield iam.PolicyStatement(
-            sid="ReadDirectoryBuckets",
-            actions=[S3_EXPRESS_SESSION],
-            resources=["*"],
-            conditions={"StringEquals": {**conditions, "s3express:SessionMode": "ReadOnly"}},
-        )
-
-
-def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
-    """Return the types from `resource_types` or `state_file`, or else all types that have a reader."""
-    if watched.resource_types is not None:
-        return tuple(watched.resource_types)
-    if watched.state_file is not None:
-        types = read_state_file(Path(watched.state_file)).types
-        # The file does not tell which types its nested stacks contain.
-        if "AWS::CloudFormation::Stack" not in types:
-            return types
-    return tuple(declared.name for declared in list_types() if declared.has_reader)
-
-
-def _allow_secret_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    secrets = [arn for arn in watched.secrets if ":secretsmanager:" in arn]
-    parameters = [arn for arn in watched.secrets if ":ssm:" in arn]
-    if watched.state_file is not None:
-        parameters += [
-            _get_parameter_arn(watched, name) for name in read_state_file(Path(watched.state_file)).parameters
-        ]
-    if secrets:
-        yield _allow("ReadNamedSecrets", ["secretsmanager:GetSecretValue"], secrets)
-    if parameters:
-        yield _allow("ReadNamedParameters", ["ssm:GetParameter", "ssm:GetParameters"], parameters)
-    for number, key in enumerate(watched.secret_kms_key_arns, 1):
-        yield allow_key_use(key, "secretsmanager", "ssm", write=False, sid=f"DecryptNamedSecrets{number}")
-
-
-def _get_parameter_arn(watched: WatchedStack, name: str) -> str:
-    return f"arn:{cdk.Aws.PARTITION}:ssm:{watched.region}:{cdk.Aws.ACCOUNT_ID}:parameter/{name.lstrip('/')}"
-
-
 def _allow(sid: str, actions: list[str], resources: list[str]) -> iam.PolicyStatement:
     return iam.PolicyStatement(sid=sid, actions=actions, resources=resources)
-
-
-def compact_statements(
-    statements: Iterable[iam.PolicyStatement], sid_prefix: str
-) -> Iterator[iam.PolicyStatement]:
-    """Merge and deduplicate allow statements, then split them so that each fits a managed policy.
-
-    IAM limits a managed policy to 6,144 characters. Each statement gets a numbered Sid, which stops the CDK
-    from merging them again.
-    """
-    number = 0
-    for (actions, conditions), resources in _merge_statements(statements).items():
-        for action_chunk in _split(sorted(actions), MAX_STATEMENT_ACTIONS):
-            for resource_chunk in _split(sorted(resources), MAX_STATEMENT_RESOURCES):
-                number += 1
-                yield iam.PolicyStatement(
-                    sid=f"{sid_prefix}{number}",
-                    actions=action_chunk,
-                    resources=resource_chunk,
-                    conditions=json.loads(conditions),
-                )
-
-
-def _merge_statements(
-    statements: Iterable[iam.PolicyStatement],
-) -> dict[tuple[frozenset[str], str], set[str]]:
-    """Group resources by (actions, conditions)."""
-    by_resource: dict[tuple[str, str], set[str]] = {}
-    for statement in statements:
-        conditions = json.dumps(statement.conditions, sort_keys=True)
-        for resource in statement.resources:
-            by_resource.setdefault((resource, conditions), set()).update(statement.actions)
-    by_actions: dict[tuple[frozenset[str], str], set[str]] = {}
-    for (resource, conditions), actions in by_resource.items():
-        by_actions.setdefault((frozenset(actions), conditions), set()).add(resource)
-    return by_actions
-
-
-def _split(values: list[str], size: int) -> Iterator[list[str]]:
-    for start in range(0, len(values), size):
-        yield values[start : start + size]

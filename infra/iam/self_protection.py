@@ -8,36 +8,21 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
+from infra.iam.names import build_name_pattern
+
 _OWN_ARN_PATTERNS = (
-    "lambda:{here}:function:{name}-*",
+    "lambda:{here}:function:{generated}",
     "lambda:{here}:layer:{name}*",
-    "sqs:{here}:{name}-*",
-    "events:{here}:rule/{name}-*",
-    "iam::{account}:policy/{name}-*",
-    "scheduler:{here}:schedule/*/{name}-*",
-    "cloudwatch:{here}:alarm:{name}-*",
+    "sqs:{here}:{generated}",
+    "events:{here}:rule/{generated}",
+    "iam::{account}:policy/{generated}",
+    "scheduler:{here}:schedule/*/{generated}",
+    "cloudwatch:{here}:alarm:{generated}",
     "cloudwatch::{account}:dashboard/{name}*",
     "cloudformation:{here}:stack/{name}/*",
     "cloudformation:{here}:stack/{name}-*/*",
 )
 """Generated resource names start with the stack name, which starts with the deployment name."""
-
-_PROTECTED_PREFIXES = (
-    "plans",
-    "approvals",
-    "decisions",
-    "outcomes",
-    "verifications",
-    "reports",
-    "findings",
-    "memory",
-    "names",
-    "latest",
-    "pages",
-    "running",
-    "fleets",
-    "runs",
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,12 +41,14 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
     verifying the calling execution and notifying approvers.
     """
     yield _deny("DenyOwnResources", protected, list(_OWN_ARN_PATTERNS), actions=["*"])
-    yield _deny("DenyOwnTopics", protected, ["sns:{here}:{name}-*"], not_actions=["sns:Publish"])
-    yield _deny("DenyOwnRoles", protected, ["iam::{account}:role/{name}-*"], not_actions=["sts:AssumeRole"])
+    yield _deny("DenyOwnTopics", protected, ["sns:{here}:{generated}"], not_actions=["sns:Publish"])
+    yield _deny(
+        "DenyOwnRoles", protected, ["iam::{account}:role/{generated}"], not_actions=["sts:AssumeRole"]
+    )
     yield _deny(
         "DenyOwnLogs",
         protected,
-        ["logs:{here}:log-group:{name}-*", "logs:{here}:log-group:/aws/vendedlogs/states/{name}*"],
+        ["logs:{here}:log-group:{generated}", "logs:{here}:log-group:/aws/vendedlogs/states/{compact}"],
         not_actions=["logs:CreateLogStream", "logs:PutLogEvents"],
     )
     yield _deny(
@@ -77,14 +64,14 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
         resources=[
             protected.reports,
             f"{protected.reports}/*",
-            f"arn:{cdk.Aws.PARTITION}:s3:::{protected.name.lower()}-*",
+            f"arn:{cdk.Aws.PARTITION}:s3:::{build_name_pattern(f'{protected.name.lower()}-')}",
         ],
     )
     yield iam.PolicyStatement(
         sid="DenyOtherObjectWrites",
         effect=iam.Effect.DENY,
         actions=["s3:PutObject"],
-        resources=[f"{protected.reports}/{kind}/*" for kind in _PROTECTED_PREFIXES],
+        not_resources=[f"{protected.reports}/results/*", f"arn:{cdk.Aws.PARTITION}:s3:::*/lock.json"],
     )
     yield iam.PolicyStatement(
         sid="DenyOwnKey",
@@ -103,9 +90,14 @@ def _deny(
     not_actions: list[str] | None = None,
 ) -> iam.PolicyStatement:
     region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    names = {
+        "name": protected.name,
+        "generated": build_name_pattern(f"{protected.name}-"),
+        # `Names.unique_resource_name` drops hyphens.
+        "compact": build_name_pattern(protected.name.replace("-", "")),
+    }
     arns = [
-        f"arn:{cdk.Aws.PARTITION}:"
-        + pattern.format(here=region_account, account=cdk.Aws.ACCOUNT_ID, name=protected.name)
+        f"arn:{cdk.Aws.PARTITION}:" + pattern.format(here=region_account, account=cdk.Aws.ACCOUNT_ID, **names)
         for pattern in resources
     ]
     return iam.PolicyStatement(

@@ -156,7 +156,9 @@ class ChangeEventPipeline(Construct):
             actions=["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"],
             resources=[self.queue.queue_arn],
         )
-        yield iam.PolicyStatement(sid="ReadResourceIndex", actions=["s3:GetObject"], resources=[self._index_arn])
+        yield iam.PolicyStatement(
+            sid="ReadResourceIndex", actions=["s3:GetObject"], resources=[self._index_arn]
+        )
         yield iam.PolicyStatement(
             sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
         )

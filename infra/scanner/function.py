@@ -16,6 +16,7 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
+from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.config.reminders import build_reminder_environment
 from infra.iam.nag import (
@@ -25,11 +26,11 @@ from infra.iam.nag import (
     suppress_wildcard_arns,
 )
 from infra.iam.principals import create_service_principal
+from infra.iam.reads import READ_JUSTIFICATIONS, build_read_denies
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
     NESTED_STACK_JUSTIFICATION,
     OWNER_TOPIC_JUSTIFICATION,
-    READ_JUSTIFICATIONS,
     STATE_JUSTIFICATION,
     ScannerOutputArns,
     build_output_statements,
@@ -124,7 +125,11 @@ class ScannerFunction(Construct):
     def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
         defaults = shared.defaults
         role = (
-            {"ROLE_ARN": self.watched.role_arn, EXTERNAL_ID_ENV_VAR: defaults.external_id}
+            {
+                "ROLE_ARN": self.watched.role_arn,
+                EXTERNAL_ID_ENV_VAR: defaults.external_id,
+                EXTRA_READ_ACTIONS_ENV_VAR: " ".join(self.watched.extra_read_actions),
+            }
             if self.watched.role_arn
             else {}
         )
@@ -176,8 +181,9 @@ class ScannerFunction(Construct):
         self._log.grant_write(role)
         for policy in self._reads:
             policy.attach_to_role(role)
-        for statement in build_scanner_statements(
-            self.watched, shared.defaults, include_resource_reads=not self._reads
+        for statement in (
+            *build_scanner_statements(self.watched, shared.defaults),
+            *build_read_denies([self.watched]),
         ):
             role.add_to_policy(statement)
         for statement in build_output_statements(self.watched, _build_output_arns(shared)):
@@ -209,7 +215,7 @@ class ScannerFunction(Construct):
             function.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})
 
     def _suppress_nag_findings(self, shared: FunctionResources) -> None:
-        has_inline_reads = not self.watched.role_arn and not self._reads
+        has_inline_reads = not self.watched.role_arn
         uses_cloudtrail = self.watched.attribution and not self.watched.role_arn
         suppress_all_resources(
             self._role,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import fields, replace
 
@@ -66,16 +65,6 @@ def apply_tags_and_boundary(scope: Construct, defaults: DeploymentDefaults) -> N
     if defaults.permissions_boundary:
         boundary = iam.ManagedPolicy.from_managed_policy_arn(scope, "Boundary", defaults.permissions_boundary)
         iam.PermissionsBoundary.of(scope).apply(boundary)
-
-
-def get_logical_id_prefix(scope: Construct) -> str:
-    """Return the prefix of the logical ids in `scope`, which also appears in generated resource names."""
-    parts: list[str] = []
-    for segment in scope.node.path[len(cdk.Stack.of(scope).node.path) :].split("/"):
-        part = re.sub(r"[^A-Za-z0-9]", "", segment)
-        if part != "Default" and not (parts and parts[-1].endswith(part)):
-            parts.append(part)
-    return "".join(parts)
 
 
 def add_code_assets(scope: Construct, common: DeploymentResources) -> FunctionResources:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from typing import cast
 
 import aws_cdk as cdk
 from aws_cdk import aws_cloudwatch as cloudwatch
@@ -13,14 +14,16 @@ from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
 from driftwarden.fleet.deployment import FleetScanTarget
+from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.reports.storage.keys import FLEETS, RUNS
 from infra.config.cron import compute_max_interval
 from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet
 from infra.config.reminders import build_reminder_environment
-from infra.iam.fleet_reader import create_read_policies, grant_account_read, grant_security_hub_import
+from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use, create_service_principal
+from infra.iam.reads import create_default_read_policies
 from infra.iam.scanner import (
     OWNER_TOPIC_JUSTIFICATION,
     build_owner_topic_environment,
@@ -45,7 +48,7 @@ from infra.scanner.schedule import (
 from infra.shared.context import METRICS_NAMESPACE, FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
-from infra.stacks.base import DeploymentStack, add_code_assets, get_logical_id_prefix
+from infra.stacks.base import DeploymentStack, add_code_assets
 from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
 from infra.stacks.main import DriftwardenStack
 
@@ -105,14 +108,7 @@ class FleetInfrastructure(Construct):
             self,
             "Reader",
             description="Driftwarden: reads the stacks of this account",
-            assumed_by=iam.AccountRootPrincipal().with_conditions(
-                {
-                    "ArnLike": {
-                        "aws:PrincipalArn": f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/"
-                        f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self)}*"
-                    }
-                }
-            ),
+            assumed_by=iam.AccountRootPrincipal(),
         )
         self._readers = [*readers, self._reader.role_arn]
         self._scanner = self._create_function(
@@ -124,6 +120,7 @@ class FleetInfrastructure(Construct):
             "discovers fleet stacks and summarizes runs",
             self._build_coordinator_statements(),
         )
+        self._grant_self_invoke()
         self._grant_reader_access(config)
         self._suppress_nag_findings()
         self._watched = _list_watched_buckets_and_accounts(config)
@@ -147,6 +144,9 @@ class FleetInfrastructure(Construct):
                 "MEMORY_KEY": self._shared.key.key_arn,
                 **build_reminder_environment(self._shared.defaults.reminders),
                 **build_owner_topic_environment(self._shared.defaults),
+                EXTRA_READ_ACTIONS_ENV_VAR: " ".join(
+                    sorted({action for fleet in self._fleets for action in fleet.extra_read_actions})
+                ),
                 # Per-stack metrics would dominate the cost.
                 "METRICS": "none",
             },
@@ -170,7 +170,6 @@ class FleetInfrastructure(Construct):
             resources=[self._shared.key.key_arn],
             conditions={"StringEquals": {"kms:EncryptionContext:driftwarden": "memory"}},
         )
-        yield iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[self._scanner_arn_pattern])
         if buses := sorted({get_event_bus_arn(fleet.event_bus) for fleet in self._fleets if fleet.event_bus}):
             yield iam.PolicyStatement(actions=["events:PutEvents"], resources=buses)
         chat = (
@@ -199,20 +198,22 @@ class FleetInfrastructure(Construct):
         yield iam.PolicyStatement(actions=["sns:Publish"], resources=[self._shared.alerts.topic_arn])
         yield allow_key_use(self._shared.key.key_arn, "s3", "sns")
 
-    @property
-    def _scanner_arn_pattern(self) -> str:
-        """ARN pattern of the scanner, which invokes itself for shards.
-
-        When used as a library construct, the pattern also matches the coordinator.
-        """
-        region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-        name = f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self) or 'Scanner'}*"
-        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{name}"
+    def _grant_self_invoke(self) -> None:
+        """Allow shard invocations. A separate policy avoids a dependency cycle with the function."""
+        statement = iam.PolicyStatement(
+            actions=["lambda:InvokeFunction"], resources=[self._scanner.function.function_arn]
+        )
+        iam.Policy(self, "ShardPolicy", statements=[statement], roles=[self._scanner.role])
 
     def _get_document_arns(self, *kinds: str) -> list[str]:
         return [f"{self._reports}/{kind}/*" for kind in kinds]
 
     def _grant_reader_access(self, config: DeploymentConfig) -> None:
+        # The functions are created after the reader role, so its trust policy is narrowed here.
+        callers = [function.role.role_arn for function in (self._scanner, self._coordinator)]
+        cast("iam.CfnRole", self._reader.node.default_child).add_property_override(
+            "AssumeRolePolicyDocument.Statement.0.Condition", {"ArnEquals": {"aws:PrincipalArn": callers}}
+        )
         self._reader.add_to_policy(
             iam.PolicyStatement(sid="ListAccounts", actions=["organizations:ListAccounts"], resources=["*"])
         )
@@ -224,7 +225,7 @@ class FleetInfrastructure(Construct):
             default = config.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
             buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
             arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
-            grant_account_read(self._reader, create_read_policies(self, config.defaults.extra_types), *arns)
+            grant_account_read(self._reader, create_default_read_policies(self), local_fleets, *arns)
             if any(fleet.security_hub for fleet in local_fleets):
                 grant_security_hub_import(self, self._reader)
 
@@ -366,9 +367,6 @@ class FleetInfrastructure(Construct):
             suppress_wildcard_arns(
                 function.role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(self._shared.defaults)
             )
-        suppress_wildcard_arns(
-            self._scanner.role, "CloudFormation generates the name suffix.", self._scanner_arn_pattern
-        )
         fleet_documents = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
         suppress_wildcard_arns(
             self._coordinator.role, reason, *fleet_documents, *self._get_document_arns("latest", "findings")

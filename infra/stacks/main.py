@@ -11,6 +11,7 @@ from infra.assets.bundling import BuildTarget
 from infra.config.models import DeploymentConfig
 from infra.config.review import iter_warnings
 from infra.iam.nag import suppress_wildcard_arns
+from infra.iam.names import build_name_pattern
 from infra.scanner.change_events import ChangeEventPipeline
 from infra.scanner.monitoring import DeploymentMonitoring
 from infra.shared.context import DeploymentResources
@@ -102,7 +103,8 @@ class DriftwardenStack(DeploymentStack):
     def _scanner_arn_pattern(self) -> str:
         """ARN pattern of the scanners, whose stacks are deployed after this one."""
         region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{self.stack_name}-scanners-*"
+        names = build_name_pattern(f"{self.stack_name}-scanners-")
+        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{names}"
 
     def _export_arns(self) -> dict[str, str]:
         common = self.common

@@ -18,15 +18,24 @@ from driftwarden.resources.spec.types import Call, ResourceType, Write
 MAX_SESSION_POLICY_CHARS: Final = 2048
 """Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""
 
+MULTI_REGION_TYPES: Final = frozenset({"AWS::DynamoDB::GlobalTable"})
+"""Types that are also read and updated in the regions of their replicas."""
+
 _COMMON_ACTIONS: Final = (
     "cloudtrail:LookupEvents",
     "kms:Decrypt",
+    "secretsmanager:BatchGetSecretValue",
     "secretsmanager:GetSecretValue",
     "securityhub:BatchImportFindings",
     "ssm:GetParameter",
     "ssm:GetParameters",
 )
 """Actions for resolving dynamic references, attributing changes and publishing to Security Hub."""
+
+
+def list_default_types() -> tuple[str, ...]:
+    """Return the types for which the registry declares service calls, for themselves or their children."""
+    return tuple(spec.name for spec in list_types() if spec.has_reader or find_parent_type(spec.name))
 
 
 def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
@@ -92,7 +101,9 @@ def list_cloud_control_update_types(resource_types: Iterable[str]) -> tuple[str,
     return tuple(sorted(name for name, spec in specs.items() if spec and CLOUD_CONTROL_WRITE in spec.writes))
 
 
-def build_read_session_policy(resource_types: Iterable[str], by_cloud_control: Iterable[str] = ()) -> str:
+def build_read_session_policy(
+    resource_types: Iterable[str], by_cloud_control: Iterable[str] = (), extra_actions: Iterable[str] = ()
+) -> str:
     """Build an STS session policy that limits a read-only role to these types.
 
     The longest action lists are replaced by `service:*` until the policy fits. This is safe because a session
@@ -102,6 +113,7 @@ def build_read_session_policy(resource_types: Iterable[str], by_cloud_control: I
         resource_types: CloudFormation type names.
         by_cloud_control: Types read through Cloud Control. Their handlers' services always get a wildcard,
             because the registry's permission lists can be outdated.
+        extra_actions: The configured `extra_read_actions`.
 
     Returns:
         The policy as JSON, or "" if it does not fit or a handler's permissions are unknown.
@@ -117,6 +129,7 @@ def build_read_session_policy(resource_types: Iterable[str], by_cloud_control: I
         *list_read_actions(types),
         *list_batch_actions(types),
         *_COMMON_ACTIONS,
+        *extra_actions,
         CLOUD_CONTROL_READ,
     }:
         services.setdefault(action.partition(":")[0], []).append(action)

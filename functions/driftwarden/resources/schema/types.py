@@ -102,7 +102,7 @@ class Shape:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TypeSchema:
-    """Registry schema of one resource type. `read_actions` lists its read handler's IAM actions."""
+    """Registry schema of one resource type. The actions are those of its Cloud Control handlers."""
 
     name: str
     root: Shape
@@ -114,6 +114,7 @@ class TypeSchema:
     identifier: tuple[str, ...] = ()
     tag_property: str | None = None
     read_actions: tuple[str, ...] = ()
+    update_actions: tuple[str, ...] = ()
     transforms: Mapping[SchemaPath, tuple[str, ...]] = field(default_factory=dict)
 
     @classmethod
@@ -134,6 +135,7 @@ class TypeSchema:
             identifier=tuple(entry.get("identifier", ())),
             tag_property=entry.get("tagProperty"),
             read_actions=tuple(entry.get("reads", ())),
+            update_actions=tuple(entry.get("updates", ())),
             transforms={
                 tuple(path.split("/")): tuple(expressions)
                 for path, expressions in entry.get("transforms", {}).items()

@@ -1,0 +1,205 @@
+"""IAM statements for reading live resources and the secrets that they reference."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from functools import cache
+from os.path import commonprefix
+from pathlib import Path
+from typing import Final
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from constructs import Construct
+
+from driftwarden.remediation.permissions import (
+    CLOUD_CONTROL_READ,
+    MULTI_REGION_TYPES,
+    list_batch_actions,
+    list_default_types,
+    list_handler_read_actions,
+    list_read_actions,
+)
+from driftwarden.resources.schema.store import list_known_types
+from driftwarden.secrets.fetch import BATCH_GET_SECRET, DECRYPT, GET_PARAMETER, GET_PARAMETERS, GET_SECRET
+from infra.config.models import ReadGrants, WatchedStack
+from infra.config.state_file import read_state_file
+from infra.iam.regions import build_region_condition, get_global_regions
+from infra.iam.statements import create_managed_policies
+
+READ_JUSTIFICATIONS: Final = {
+    "Read": "The resources are known only at run time, and list actions have no resource-level permissions. "
+    "The actions are read-only, and decrypting SecureString parameters is denied."
+}
+"""Justification for `Resource: *`, by Sid prefix."""
+
+_S3_EXPRESS_SESSION: Final = "s3express:CreateSession"
+_PARAMETER_CONTEXT: Final = "kms:EncryptionContext:PARAMETER_ARN"
+_SECRET_SUFFIX: Final = "-??????"  # noqa: S105 - matches the random suffix of a secret's ARN
+
+_SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
+    {
+        *("bedrock-agentcore", "cloudformation", "cognito-identity", "cognito-idp", "identitystore"),
+        *("profile", "qbusiness", "s3", "s3vectors", "ses", "ssm", "states"),
+    }
+)
+"""Services with Describe or List actions that return records, messages or user data. They get no wildcard."""
+
+
+def uses_default_read_policy(watched: WatchedStack) -> bool:
+    """Return whether the stack is in this account and its resource types are not configured."""
+    return not (watched.role_arn or watched.resource_types or watched.state_file)
+
+
+def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
+    """Return the types from `resource_types` or `state_file`, or else the default types."""
+    if watched.resource_types is not None:
+        return tuple(watched.resource_types)
+    if watched.state_file is not None:
+        return read_state_file(Path(watched.state_file)).types
+    return list_default_types()
+
+
+def create_default_read_policies(scope: Construct, regions: Iterable[str] = ()) -> list[iam.ManagedPolicy]:
+    """Create the managed policies that read every type in the CloudFormation registry.
+
+    A role that uses them also needs `allow_directory_bucket_reads` and `deny_parameter_decryption`.
+
+    Args:
+        scope: Parent construct.
+        regions: Regions of the stacks to read. Empty allows all regions.
+    """
+    statement = _allow_reads("Read", abbreviate_actions(_list_default_actions()), regions)
+    return create_managed_policies(scope, "ReadAllTypes", [statement], READ_JUSTIFICATIONS)
+
+
+def create_shared_read_policies(scope: Construct, stacks: Iterable[WatchedStack]) -> list[iam.ManagedPolicy]:
+    """Create the default read policies for those stacks that use them; none if no stack does."""
+    regions = {watched.region for watched in stacks if uses_default_read_policy(watched)}
+    return create_default_read_policies(scope, regions) if regions else []
+
+
+def abbreviate_actions(actions: Iterable[str]) -> set[str]:
+    """Replace each service's Describe and List actions with a wildcard after their common prefix.
+
+    Written out, the actions for all types exceed the policy size that one role can have. Get actions often
+    return data, so they are never abbreviated.
+    """
+    groups: defaultdict[str, list[str]] = defaultdict(list)
+    for action in actions:
+        service, _, name = action.partition(":")
+        verb = next((verb for verb in ("Describe", "List") if name.startswith(verb)), name)
+        groups[action if service in _SERVICES_WITH_DATA_LISTINGS else f"{service}:{verb}"].append(action)
+    return {f"{commonprefix(group)}*" if len(group) > 1 else group[0] for group in groups.values()}
+
+
+def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
+    """Yield the stack's read statements, except for those in the default read policies."""
+    types = get_resource_types(watched)
+    if not uses_default_read_policy(watched):
+        actions = _list_required_actions(types) | {*list_batch_actions(types if watched.batch_reads else ())}
+        if watched.state_file is not None:
+            actions -= {GET_PARAMETER, GET_PARAMETERS}
+            yield from _allow_own_parameters(watched)
+        yield _allow_reads("ReadResources", actions, [watched.region])
+    if _S3_EXPRESS_SESSION in list_read_actions(types):
+        yield allow_directory_bucket_reads()
+    if replica_actions := list_read_actions(MULTI_REGION_TYPES.intersection(types)):
+        yield _allow_reads("ReadReplicas", replica_actions)
+    yield from allow_configured_reads([watched], [watched.region])
+
+
+def allow_directory_bucket_reads() -> iam.PolicyStatement:
+    """Allow the read-only session that HeadBucket needs on a directory bucket."""
+    return iam.PolicyStatement(
+        sid="ReadDirectoryBuckets",
+        actions=[_S3_EXPRESS_SESSION],
+        resources=["*"],
+        conditions={"StringEquals": {"s3express:SessionMode": "ReadOnly"}},
+    )
+
+
+def allow_configured_reads(
+    grants: Sequence[ReadGrants], regions: Iterable[str] = ()
+) -> Iterator[iam.PolicyStatement]:
+    """Yield the statements for `extra_read_actions`, `secrets` and `secret_kms_key_arns`."""
+    if actions := {action for grant in grants for action in grant.extra_read_actions}:
+        yield _allow_reads("ReadWithExtraActions", actions, regions)
+    if secrets := _list_secret_arns(grants, "secretsmanager"):
+        completed = [arn + _SECRET_SUFFIX for arn in secrets if not arn.endswith(_SECRET_SUFFIX)]
+        yield iam.PolicyStatement(sid="ReadNamedSecrets", actions=[GET_SECRET], resources=secrets + completed)
+        # BatchGetSecretValue returns only the secrets that GetSecretValue is allowed on.
+        yield _allow_reads("ReadNamedSecretsInBatches", [BATCH_GET_SECRET])
+    if parameters := _list_secret_arns(grants, "ssm"):
+        yield iam.PolicyStatement(
+            sid="ReadNamedParameters", actions=[GET_PARAMETER, GET_PARAMETERS], resources=parameters
+        )
+    if keys := sorted({key for grant in grants for key in grant.secret_kms_key_arns}):
+        yield iam.PolicyStatement(
+            sid="DecryptThroughServices",
+            actions=[DECRYPT],
+            resources=keys,
+            conditions={"Null": {"kms:ViaService": "false"}},
+        )
+
+
+def deny_parameter_decryption(grants: Sequence[ReadGrants]) -> iam.PolicyStatement:
+    """Deny decrypting the SecureString parameters that `secrets` does not list.
+
+    Not granting `kms:Decrypt` is not enough: the policy of the `aws/ssm` key admits the whole account.
+    """
+    conditions: dict[str, object] = {"Null": {_PARAMETER_CONTEXT: "false"}}
+    if parameters := _list_secret_arns(grants, "ssm"):
+        conditions["StringNotEquals"] = {_PARAMETER_CONTEXT: parameters}
+    return iam.PolicyStatement(
+        sid="DenySecureStrings",
+        effect=iam.Effect.DENY,
+        actions=[DECRYPT],
+        resources=["*"],
+        conditions=conditions,
+    )
+
+
+def build_read_denies(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
+    """Yield the deny statements of a role that reads these stacks."""
+    yield deny_parameter_decryption(stacks)
+    if any(map(uses_default_read_policy, stacks)) and not any(watched.batch_reads for watched in stacks):
+        extra = {action for watched in stacks for action in watched.extra_read_actions}
+        optional = _list_default_actions() - _list_required_actions(list_known_types()) - extra
+        yield iam.PolicyStatement(
+            sid="DenyBatchReads", effect=iam.Effect.DENY, actions=sorted(optional), resources=["*"]
+        )
+
+
+@cache
+def _list_default_actions() -> frozenset[str]:
+    types = {*list_known_types(), *list_default_types()}
+    return frozenset({*_list_required_actions(types), *list_batch_actions(types)})
+
+
+def _list_required_actions(types: Collection[str]) -> set[str]:
+    """Include the read handlers of all types, because cdkd can provision any type through Cloud Control."""
+    handler_actions = (action for name in types for action in list_handler_read_actions(name))
+    return {*list_read_actions(types), *handler_actions, CLOUD_CONTROL_READ} - {_S3_EXPRESS_SESSION}
+
+
+def _allow_reads(sid: str, actions: Iterable[str], regions: Iterable[str] = ()) -> iam.PolicyStatement:
+    allowed = (name for region in regions for name in (region, *get_global_regions(region)))
+    return iam.PolicyStatement(
+        sid=sid, actions=sorted(actions), resources=["*"], conditions=build_region_condition(allowed)
+    )
+
+
+def _allow_own_parameters(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
+    prefix = f"arn:{cdk.Aws.PARTITION}:ssm:{watched.region}:{cdk.Aws.ACCOUNT_ID}:parameter/"
+    if names := read_state_file(Path(str(watched.state_file))).parameters:
+        yield iam.PolicyStatement(
+            sid="ReadOwnParameters",
+            actions=[GET_PARAMETER, GET_PARAMETERS],
+            resources=[prefix + name.lstrip("/") for name in names],
+        )
+
+
+def _list_secret_arns(grants: Sequence[ReadGrants], service: str) -> list[str]:
+    return sorted({arn for grant in grants for arn in grant.secrets if arn.split(":")[2] == service})

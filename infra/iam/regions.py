@@ -1,0 +1,34 @@
+"""Values of the `aws:RequestedRegion` condition key."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from driftwarden.resources.spec.partition import get_partition
+
+GLOBAL_SERVICES: Final = frozenset(
+    {"budgets", "cloudfront", "globalaccelerator", "iam", "organizations", "route53"}
+)
+"""IAM prefixes of the services that have one endpoint per partition."""
+
+_GLOBAL_REGIONS: Final = {
+    "aws": ("us-east-1", "us-west-2"),
+    "aws-cn": ("cn-north-1", "cn-northwest-1"),
+    "aws-us-gov": ("us-gov-west-1",),
+    "aws-iso": ("us-iso-east-1",),
+    "aws-iso-b": ("us-isob-east-1",),
+    "aws-iso-f": ("us-isof-south-1",),
+}
+"""Signing regions of those endpoints, from botocore's endpoint data. Other partitions have one region."""
+
+
+def get_global_regions(region: str) -> tuple[str, ...]:
+    """Return the regions that serve global services in the partition of `region`."""
+    return _GLOBAL_REGIONS.get(get_partition(region), (region,))
+
+
+def build_region_condition(regions: Iterable[str]) -> dict[str, dict[str, list[str]]] | None:
+    """Build a condition that limits requests to `regions`, or return None if there are none."""
+    names = sorted(set(regions))
+    return {"StringEquals": {"aws:RequestedRegion": names}} if names else None
