@@ -43,7 +43,7 @@ def build_app(app: cdk.App) -> DriftwardenStack:
     if config.fleets:
         FleetsStack(app, config=config, shared=main_stack)
     if config.has_member_accounts:
-        add_member_template(app, config.defaults)
+        add_member_template(app, config)
     return main_stack
 
 

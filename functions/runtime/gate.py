@@ -29,6 +29,7 @@ from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_rejected_invocation_notification,
 )
+from driftwarden.remediation.approval.permission_check import RevertGrants
 from driftwarden.remediation.approval.stack_settings import RevertibleStack, StackRevertSettings
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.resource import UndeclaredMode
@@ -118,7 +119,7 @@ class _StackOverrides(GateEvent):
     state_prefix: str | None = None
     role_arn: str | None = None
     undeclared: UndeclaredMode | None = None
-    extra_actions: tuple[str, ...] = ()
+    grants: RevertGrants = RevertGrants()
 
 
 class GateEnvironment(FunctionEnvironment):
@@ -244,7 +245,7 @@ class GateEnvironment(FunctionEnvironment):
             role_arn=overrides.role_arn,
             undeclared=overrides.undeclared or self.undeclared,
             writer_arn=self.writer_arn,
-            extra_actions=overrides.extra_actions,
+            grants=overrides.grants,
         )
         bucket = ReportBucket(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
         snapshots = SnapshotReader(bucket=bucket, warn=logger.warning)

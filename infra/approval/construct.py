@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Sequence
+from dataclasses import asdict
 
 import aws_cdk as cdk
 from aws_cdk import aws_events as events
@@ -11,6 +12,7 @@ from aws_cdk import aws_events_targets as targets
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
+from pydantic.alias_generators import to_camel
 
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.execution_verifier import STOPPED_STATUSES
@@ -31,6 +33,7 @@ from infra.iam.approval import GateArns
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import create_service_principal
 from infra.iam.reads import READ_JUSTIFICATIONS, create_shared_read_policies
+from infra.iam.revert import describe_grants
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
     STATE_JUSTIFICATION,
@@ -119,6 +122,8 @@ class ApprovalWorkflow(Construct):
             denied = deny_own_resources(protected)
             writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
             self.revert_role_arn = writer.role.role_arn
+            # The planner cannot assume the role. It only checks plans against the role's grants.
+            self.planner.function.add_environment("WRITER_ROLE_ARN", self.revert_role_arn)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
         self.requesters = self._create_user_policy(
@@ -214,7 +219,14 @@ class ApprovalWorkflow(Construct):
                     ("statePrefix", watched.state_prefix),
                     ("roleArn", getattr(watched, role)),
                     ("undeclared", watched.undeclared),
-                    ("extraActions", sorted({*watched.extra_read_actions, *watched.extra_write_actions})),
+                    (
+                        "grants",
+                        {
+                            to_camel(name): items
+                            for name, items in asdict(describe_grants(watched)).items()
+                            if items
+                        },
+                    ),
                 )
                 if value
             }

@@ -10,6 +10,7 @@ from constructs import Construct
 from infra.config.models import WatchedStack
 from infra.iam import revert as revert_iam
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
+from infra.iam.reads import allow_update_reads, deny_parameter_decryption
 from infra.shared.function import HandlerFunction
 
 
@@ -35,11 +36,12 @@ class RevertRole(Construct):
             description="Driftwarden: applies approved reverts, one session per resource",
             assumed_by=iam.ArnPrincipal(executor.role.role_arn),
         )
-        for statement in (*revert_iam.build_write_statements(stacks), *denied):
+        for statement in (*revert_iam.build_write_statements(stacks), deny_parameter_decryption(()), *denied):
             self.role.add_to_policy(statement)
         executor.role.add_to_policy(
             iam.PolicyStatement(actions=["sts:AssumeRole"], resources=[self.role.role_arn])
         )
+        executor.role.add_to_policy(allow_update_reads(stacks))
         executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
         suppress_all_resources(self.role, revert_iam.WRITE_JUSTIFICATION)
         suppress_wildcard_arns(

@@ -6,6 +6,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator
 
+from driftwarden.aws.denials import READ_ACTION_PATTERN
 from driftwarden.core.settings import SUBSCRIBER_FORMAT, StringFormat
 from infra.config.validators import (
     validate_approval_timeout,
@@ -61,14 +62,14 @@ KeyArn = Annotated[
 SecretArn = Annotated[
     str,
     StringFormat(
-        rf"{_ARN}:(secretsmanager:{_LOCATION}:secret:[\w/+=.@!-]+|ssm:{_LOCATION}:parameter/[\w./-]+)",
+        rf"{_ARN}:(secretsmanager:{_LOCATION}:secret:[\w/+=.@!-]+(\?{{6}})?|ssm:{_LOCATION}:parameter/[\w./-]+)",
         "the full ARN of a Secrets Manager secret or an SSM parameter",
     ),
 ]
 ReadAction = Annotated[
     str,
     StringFormat(
-        r"[a-z0-9-]+:(Describe|List|Get|BatchGet|BatchDescribe)[A-Za-z0-9]+",
+        READ_ACTION_PATTERN,
         "a Describe, List or Get action without wildcards, such as `glue:GetDatabase`",
     ),
 ]

@@ -30,10 +30,8 @@ from infra.config.fields import (
     OwnerName,
     PolicyArn,
     Prefix,
-    ReadAction,
     Region,
     ScheduleExpression,
-    SecretArn,
     ServiceName,
     StackName,
     Subscriber,
@@ -44,6 +42,7 @@ from infra.config.fields import (
     TypeName,
     WriteAction,
 )
+from infra.config.grants import ReadGrants
 from infra.config.reminders import Reminders
 from infra.config.state_file import read_state_file
 from infra.config.validators import (
@@ -51,14 +50,7 @@ from infra.config.validators import (
 )
 
 REVERT_SETTINGS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
-SCANNER_ROLE_SETTINGS = (
-    "state_kms_key_arn",
-    "secrets",
-    "secret_kms_key_arns",
-    "resource_types",
-    "extra_read_actions",
-    "state_file",
-)
+SCANNER_ROLE_SETTINGS = ("state_kms_key_arn", "resource_types", "state_file")
 """Settings of the scanner's execution role. They have no effect with `role_arn`."""
 
 
@@ -111,8 +103,6 @@ class DeploymentDefaults(_ConfigTable):
     """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
     tags: dict[TagKey, TagValue] = {}
     """Tags for all resources, in addition to `application = driftwarden`."""
-    extra_types: list[TypeName] = []
-    """Additional Cloud Control resource types that fleet reader roles may read."""
     external_id: ExternalId = "driftwarden"
     """External id used to assume roles in other accounts."""
     permissions_boundary: PolicyArn | None = None
@@ -166,7 +156,7 @@ class DeploymentDefaults(_ConfigTable):
         return int(self.approval_timeout[:-1]) * SECONDS_PER_UNIT[self.approval_timeout[-1]]
 
 
-class WatchedStack(_ConfigTable):
+class WatchedStack(ReadGrants):
     """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName
@@ -189,14 +179,8 @@ class WatchedStack(_ConfigTable):
     """Overrides the setting in `[defaults]`."""
     owner: OwnerName | None = None
     """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
-    secrets: list[SecretArn] = []
-    """Secrets and parameters whose values the scanner may read to resolve dynamic references."""
-    secret_kms_key_arns: list[KeyArn] = []
-    """Customer managed KMS keys that encrypt `secrets`."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
     """Restrict the scanner's role to reading these types."""
-    extra_read_actions: list[ReadAction] = []
-    """Additional IAM actions needed by Cloud Control read handlers."""
     batch_reads: bool = True
     """Allow batch reads, such as listing all IAM roles of the account."""
     attribution: bool = False
@@ -248,8 +232,6 @@ class WatchedStack(_ConfigTable):
             raise ValueError(f"{', '.join(unused)}: not used without revert = true")
         if self.revert_role_arn and not self.role_arn:
             raise ValueError("revert_role_arn: not used without role_arn")
-        if self.role_arn and self.extra_write_actions:
-            raise ValueError("extra_write_actions: not used with role_arn; grant them to revert_role_arn")
         pass_role_settings = [name for name in ("pass_roles", "pass_roles_to") if getattr(self, name)]
         if pass_role_settings and "iam:PassRole" not in self.extra_write_actions:
             raise ValueError(
@@ -260,6 +242,8 @@ class WatchedStack(_ConfigTable):
     @model_validator(mode="after")
     def _validate_role_settings(self) -> WatchedStack:
         configured = [name for name in SCANNER_ROLE_SETTINGS if getattr(self, name)]
+        configured += [] if self.batch_reads else ["batch_reads"]
+        self.require_template_roles([self.role_arn] if self.role_arn else [])
         if self.role_arn and configured:
             raise ValueError(
                 f"{', '.join(configured)}: not used with role_arn; grant it to that role in its account"
@@ -282,7 +266,7 @@ class WatchedStack(_ConfigTable):
         return "iam:PassRole" in self.extra_write_actions and not known
 
 
-class ScheduledFleet(FleetDefinition):
+class ScheduledFleet(ReadGrants, FleetDefinition):
     """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
 
     name: FleetName
@@ -300,6 +284,7 @@ class ScheduledFleet(FleetDefinition):
 
     @model_validator(mode="after")
     def _validate_supported_settings(self) -> ScheduledFleet:
+        self.require_template_roles(self.role_arns)
         if self.profile:
             raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:

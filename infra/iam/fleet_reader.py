@@ -8,12 +8,11 @@ from typing import Final
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra.config.models import ReadGrants
+from infra.config.grants import ReadGrants
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
 from infra.iam.reads import (
     READ_JUSTIFICATIONS,
     allow_configured_reads,
-    allow_directory_bucket_reads,
     deny_parameter_decryption,
 )
 from infra.iam.scanner import (
@@ -35,7 +34,6 @@ def grant_account_read(
     for policy in reads:
         role.add_managed_policy(policy)
     for statement in (
-        allow_directory_bucket_reads(),
         *allow_configured_reads(grants),
         deny_parameter_decryption(grants),
     ):

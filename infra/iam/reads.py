@@ -20,10 +20,12 @@ from driftwarden.remediation.permissions import (
     list_default_types,
     list_handler_read_actions,
     list_read_actions,
+    list_update_read_actions,
 )
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.secrets.fetch import BATCH_GET_SECRET, DECRYPT, GET_PARAMETER, GET_PARAMETERS, GET_SECRET
-from infra.config.models import ReadGrants, WatchedStack
+from infra.config.grants import ReadGrants
+from infra.config.models import WatchedStack
 from infra.config.state_file import read_state_file
 from infra.iam.regions import build_region_condition, get_global_regions
 from infra.iam.statements import create_managed_policies
@@ -49,28 +51,39 @@ _SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
 
 def uses_default_read_policy(watched: WatchedStack) -> bool:
     """Return whether the stack is in this account and its resource types are not configured."""
-    return not (watched.role_arn or watched.resource_types or watched.state_file)
+    return not (watched.role_arn or get_configured_types(watched))
+
+
+def get_configured_types(watched: WatchedStack) -> tuple[str, ...]:
+    """Return the types from `resource_types` or `state_file`; empty if they are unknown."""
+    if watched.state_file is None:
+        return tuple(watched.resource_types or ())
+    types = read_state_file(Path(watched.state_file)).types
+    # The file does not tell which types its nested stacks contain.
+    return () if "AWS::CloudFormation::Stack" in types else types
 
 
 def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
-    """Return the types from `resource_types` or `state_file`, or else the default types."""
-    if watched.resource_types is not None:
-        return tuple(watched.resource_types)
-    if watched.state_file is not None:
-        return read_state_file(Path(watched.state_file)).types
-    return list_default_types()
+    """Return the configured types, or else the default types."""
+    return get_configured_types(watched) or list_default_types()
+
+
+def allow_update_reads(stacks: Sequence[WatchedStack]) -> iam.PolicyStatement:
+    """Allow the reads that the executor makes during an update, such as polling Cloud Control."""
+    types = {name for watched in stacks for name in get_resource_types(watched)}
+    return _allow_reads("ReadDuringUpdates", list_update_read_actions(types))
 
 
 def create_default_read_policies(scope: Construct, regions: Iterable[str] = ()) -> list[iam.ManagedPolicy]:
     """Create the managed policies that read every type in the CloudFormation registry.
 
-    A role that uses them also needs `allow_directory_bucket_reads` and `deny_parameter_decryption`.
+    A role that uses them also needs `deny_parameter_decryption`.
 
     Args:
         scope: Parent construct.
         regions: Regions of the stacks to read. Empty allows all regions.
     """
-    statement = _allow_reads("Read", abbreviate_actions(_list_default_actions()), regions)
+    statement = _allow_reads("Read", abbreviate_actions(list_default_actions()), regions)
     return create_managed_policies(scope, "ReadAllTypes", [statement], READ_JUSTIFICATIONS)
 
 
@@ -91,7 +104,7 @@ def abbreviate_actions(actions: Iterable[str]) -> set[str]:
         service, _, name = action.partition(":")
         verb = next((verb for verb in ("Describe", "List") if name.startswith(verb)), name)
         groups[action if service in _SERVICES_WITH_DATA_LISTINGS else f"{service}:{verb}"].append(action)
-    return {f"{commonprefix(group)}*" if len(group) > 1 else group[0] for group in groups.values()}
+    return {f"{commonprefix(group)}*" if len(group) > 1 else group[0] for group in groups.values()}  # noqa: RUF071
 
 
 def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
@@ -103,15 +116,13 @@ def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.Policy
             actions -= {GET_PARAMETER, GET_PARAMETERS}
             yield from _allow_own_parameters(watched)
         yield _allow_reads("ReadResources", actions, [watched.region])
-    if _S3_EXPRESS_SESSION in list_read_actions(types):
-        yield allow_directory_bucket_reads()
     if replica_actions := list_read_actions(MULTI_REGION_TYPES.intersection(types)):
         yield _allow_reads("ReadReplicas", replica_actions)
     yield from allow_configured_reads([watched], [watched.region])
 
 
-def allow_directory_bucket_reads() -> iam.PolicyStatement:
-    """Allow the read-only session that HeadBucket needs on a directory bucket."""
+def _allow_directory_bucket_reads() -> iam.PolicyStatement:
+    """Allow the session that HeadBucket needs on a directory bucket. It can read objects, so it is opt-in."""
     return iam.PolicyStatement(
         sid="ReadDirectoryBuckets",
         actions=[_S3_EXPRESS_SESSION],
@@ -124,7 +135,10 @@ def allow_configured_reads(
     grants: Sequence[ReadGrants], regions: Iterable[str] = ()
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements for `extra_read_actions`, `secrets` and `secret_kms_key_arns`."""
-    if actions := {action for grant in grants for action in grant.extra_read_actions}:
+    extra = {action for grant in grants for action in grant.extra_read_actions}
+    if _S3_EXPRESS_SESSION in extra:
+        yield _allow_directory_bucket_reads()
+    if actions := extra - {_S3_EXPRESS_SESSION}:
         yield _allow_reads("ReadWithExtraActions", actions, regions)
     if secrets := _list_secret_arns(grants, "secretsmanager"):
         completed = [arn + _SECRET_SUFFIX for arn in secrets if not arn.endswith(_SECRET_SUFFIX)]
@@ -166,14 +180,15 @@ def build_read_denies(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStat
     yield deny_parameter_decryption(stacks)
     if any(map(uses_default_read_policy, stacks)) and not any(watched.batch_reads for watched in stacks):
         extra = {action for watched in stacks for action in watched.extra_read_actions}
-        optional = _list_default_actions() - _list_required_actions(list_known_types()) - extra
+        optional = list_default_actions() - _list_required_actions(list_known_types()) - extra
         yield iam.PolicyStatement(
             sid="DenyBatchReads", effect=iam.Effect.DENY, actions=sorted(optional), resources=["*"]
         )
 
 
 @cache
-def _list_default_actions() -> frozenset[str]:
+def list_default_actions() -> frozenset[str]:
+    """Return the actions of the default read policies, unabbreviated."""
     types = {*list_known_types(), *list_default_types()}
     return frozenset({*_list_required_actions(types), *list_batch_actions(types)})
 

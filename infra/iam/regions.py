@@ -16,16 +16,13 @@ _GLOBAL_REGIONS: Final = {
     "aws": ("us-east-1", "us-west-2"),
     "aws-cn": ("cn-north-1", "cn-northwest-1"),
     "aws-us-gov": ("us-gov-west-1",),
-    "aws-iso": ("us-iso-east-1",),
-    "aws-iso-b": ("us-isob-east-1",),
-    "aws-iso-f": ("us-isof-south-1",),
 }
-"""Signing regions of those endpoints, from botocore's endpoint data. Other partitions have one region."""
+"""Signing regions of those endpoints, from botocore's endpoint data."""
 
 
 def get_global_regions(region: str) -> tuple[str, ...]:
     """Return the regions that serve global services in the partition of `region`."""
-    return _GLOBAL_REGIONS.get(get_partition(region), (region,))
+    return _GLOBAL_REGIONS[get_partition(region)]
 
 
 def build_region_condition(regions: Iterable[str]) -> dict[str, dict[str, list[str]]] | None:

@@ -12,15 +12,18 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.model import ResourceState, StackRef, StateOrigin
-from driftwarden.remediation.approval.session_policy import WILDCARD, ArnScope, build_grants
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.remediation.approval.permission_check import RevertGrants, digest_physical_id
+from driftwarden.remediation.approval.resource_arns import WILDCARD, ArnScope
+from driftwarden.remediation.approval.session_policy import build_grants
+from driftwarden.remediation.permissions import MULTI_REGION_TYPES, list_removal_actions, list_write_actions
+from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.state.schema import read_document
 from infra.config.models import WatchedStack
 from infra.config.state_file import read_state_file
-from infra.iam.pass_role import list_service_principals
-from infra.iam.scanner import GLOBAL_REGIONS, GLOBAL_SERVICES, compact_statements, get_resource_types
+from infra.iam.reads import get_configured_types, get_resource_types
+from infra.iam.regions import GLOBAL_SERVICES, build_region_condition, get_global_regions
+from infra.iam.statements import compact_statements
 
-PASS_ROLE = "iam:PassRole"  # noqa: S105
 ANY_ROLE = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/*"
 
 WRITE_JUSTIFICATION = {
@@ -37,30 +40,51 @@ _PLACEHOLDER_ACCOUNT = "000000000000"
 
 def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
     """Yield statements that allow updating the stacks' resource types in their regions."""
-    statements = (statement for watched in stacks for statement in _allow_stack_writes(watched))
+    regions: defaultdict[tuple[str, tuple[str, ...]], set[str]] = defaultdict(set)
+    replica_actions: set[str] = set()
+    for watched in stacks:
+        types, known = get_resource_types(watched), _derive_arns_by_action(watched)
+        replica_actions.update(list_write_actions(MULTI_REGION_TYPES.intersection(types)))
+        for action in {*list_revert_role_actions(types), *watched.extra_write_actions} - {PASS_ROLE}:
+            is_global = action.partition(":")[0] in GLOBAL_SERVICES
+            regions[action, tuple(known.get(action, (WILDCARD,)))].update(
+                get_global_regions(watched.region) if is_global else [watched.region]
+            )
+    groups: defaultdict[tuple[tuple[str, ...], frozenset[str]], list[str]] = defaultdict(list)
+    for (action, arns), names in sorted(regions.items()):
+        groups[arns, frozenset(() if action in replica_actions else names)].append(action)
+    statements = [
+        iam.PolicyStatement(actions=actions, resources=list(arns), conditions=build_region_condition(names))
+        for (arns, names), actions in groups.items()
+    ]
+    statements += [
+        _allow_pass_role(watched) for watched in stacks if PASS_ROLE in watched.extra_write_actions
+    ]
     yield from compact_statements(statements, "Revert")
 
 
-def _allow_stack_writes(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    actions = {
-        *list_write_actions(get_resource_types(watched)),
-        *CLOUD_CONTROL_WRITES,
-        *watched.extra_write_actions,
-    }
-    known = _derive_arns_by_action(watched)
-    groups: defaultdict[tuple[tuple[str, ...], bool], list[str]] = defaultdict(list)
-    for action in sorted(actions - {PASS_ROLE}):
-        is_global = action.split(":")[0] in GLOBAL_SERVICES
-        groups[tuple(known.get(action, (WILDCARD,))), is_global].append(action)
-    for (resources, is_global), group_actions in groups.items():
-        regions = sorted(GLOBAL_REGIONS) if is_global else [watched.region]
-        yield iam.PolicyStatement(
-            actions=group_actions,
-            resources=list(resources),
-            conditions={"StringEquals": {"aws:RequestedRegion": regions}},
-        )
-    if PASS_ROLE in actions:
-        yield _allow_pass_role(watched)
+def build_member_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
+    """Yield the `extra_write_actions` of stacks in other accounts, each valid only in its own account."""
+    for watched in stacks:
+        statements = [_allow_pass_role(watched)] if PASS_ROLE in watched.extra_write_actions else []
+        if actions := {*watched.extra_write_actions} - {PASS_ROLE}:
+            statements.append(iam.PolicyStatement(actions=sorted(actions), resources=[WILDCARD]))
+        for statement in statements:
+            statement.add_condition("StringEquals", {"aws:PrincipalAccount": watched.identity[0]})
+            yield statement
+
+
+def describe_grants(watched: WatchedStack) -> RevertGrants:
+    """Describe the stack's write permissions, so that the planner can check a plan against them."""
+    roles = read_state_file(Path(watched.state_file)).roles if watched.state_file else ()
+    records = _load_resources(watched) if _derive_arns_by_action(watched) else ()
+    return RevertGrants(
+        extra_actions=tuple(watched.extra_write_actions),
+        resource_types=get_configured_types(watched),
+        resource_digests=tuple(digest_physical_id(record.physical_id) for record in records),
+        pass_roles=(*watched.pass_roles, *roles),
+        pass_roles_to=tuple(watched.pass_roles_to),
+    )
 
 
 def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]:
@@ -69,7 +93,7 @@ def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]
     Only ARNs that follow from a resource's identity are used. ARNs found in properties can change with the
     next deployment.
     """
-    if watched.state_file is None:
+    if watched.state_file is None or not get_configured_types(watched):
         return {}
     scope = ArnScope(partition="aws", region=watched.region, account=_PLACEHOLDER_ACCOUNT)
     arns_by_action: defaultdict[str, set[str]] = defaultdict(set)
@@ -79,8 +103,16 @@ def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]
         for action in list_write_actions([record.resource_type]):
             arns = identity_grants.get(action, ())
             arns_by_action[action] |= {*arns} if arns and arns == granted.get(action) else {WILDCARD}
+        for action in granted.keys() - {*list_write_actions([record.resource_type])}:
+            arns_by_action[action].add(WILDCARD)
     bounded = {action: sorted(arns) for action, arns in arns_by_action.items() if WILDCARD not in arns}
-    for action in watched.extra_write_actions:
+    # The ARNs of added children are not in the state. Actions that also update the parent keep its ARN.
+    removals = (
+        action
+        for name in get_resource_types(watched)
+        for action in {*list_removal_actions([name])} - {*list_write_actions([name])}
+    )
+    for action in (*watched.extra_write_actions, *removals):
         bounded.pop(action, None)
     if len(json.dumps(sorted({arn for arns in bounded.values() for arn in arns}))) > MAX_ARN_CHARS:
         return {}
@@ -121,12 +153,10 @@ def _localize_arn(arn: str) -> str:
 
 
 def _allow_pass_role(watched: WatchedStack) -> iam.PolicyStatement:
-    services = watched.pass_roles_to or list_service_principals(get_resource_types(watched))
-    known = read_state_file(Path(watched.state_file)).roles if watched.state_file else ()
-    arns = (role if ":" in role else f"{ANY_ROLE.removesuffix('*')}{role}" for role in known)
-    roles = [*watched.pass_roles, *arns]
+    grants = describe_grants(watched)
+    roles = [role if ":" in role else ANY_ROLE.removesuffix("*") + role for role in grants.pass_roles]
     return iam.PolicyStatement(
         actions=[PASS_ROLE],
         resources=roles or [ANY_ROLE],
-        conditions={"StringEquals": {"iam:PassedToService": list(services)}},
+        conditions={"StringEquals": {"iam:PassedToService": list(grants.service_principals)}},
     )

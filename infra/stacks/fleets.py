@@ -13,8 +13,8 @@ from aws_cdk import aws_scheduler_targets as targets
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
+from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.reports.storage.keys import FLEETS, RUNS
 from infra.config.cron import compute_max_interval
 from infra.config.layout import get_fleets_stack_name

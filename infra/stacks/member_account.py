@@ -13,30 +13,33 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
-from infra.config.models import DeploymentDefaults
-from infra.iam.fleet_reader import (
-    collect_actions_for_all_types,
-    create_managed_policies,
-    create_read_policies,
-    grant_account_read,
-    grant_security_hub_import,
-)
+from driftwarden.remediation.permissions import list_default_types
+from driftwarden.remediation.write_permissions import list_revert_role_actions
+from infra.config.grants import READER_ROLE_NAME, ReadGrants
+from infra.config.models import DeploymentConfig
+from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
 from infra.iam.nag import suppress_wildcard_arns
+from infra.iam.reads import create_default_read_policies, list_default_actions
+from infra.iam.revert import ANY_ROLE, build_member_write_statements
+from infra.iam.statements import compact_statements, create_managed_policies
 
-READER_ROLE_NAME: Final = "driftwarden-reader"
+_WRITE_JUSTIFICATION: Final = {
+    "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
+    "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
+}
 REVERT_ROLE_NAME: Final = "driftwarden-reverter"
 
 
-def add_member_template(app: cdk.App, defaults: DeploymentDefaults) -> None:
+def add_member_template(app: cdk.App, config: DeploymentConfig) -> None:
     """Add the member template in a separate stage, so that `cdk deploy --all` skips it."""
-    MemberStack(cdk.Stage(app, "member"), "driftwarden-member", defaults=defaults)
+    MemberStack(cdk.Stage(app, "member"), "driftwarden-member", config=config)
 
 
 class MemberStack(cdk.Stack):
     """IAM roles of a member account. Template parameters identify the trusted hub account."""
 
-    def __init__(self, scope: cdk.Stage, construct_id: str, *, defaults: DeploymentDefaults) -> None:
+    def __init__(self, scope: cdk.Stage, construct_id: str, *, config: DeploymentConfig) -> None:
+        defaults = config.defaults
         super().__init__(
             scope,
             construct_id,
@@ -63,12 +66,14 @@ class MemberStack(cdk.Stack):
             "sts:ExternalId": self._external_id,
         }
         self._state_bucket_arn = self._add_state_bucket_parameter()
-        reads = create_read_policies(self, defaults.extra_types)
+        self._stacks = [watched for watched in config.stacks if watched.role_arn]
+        grants: list[ReadGrants] = [*self._stacks, *(fleet for fleet in config.fleets if fleet.role_arns)]
+        reads = create_default_read_policies(self)
         reader = self._create_role(
             READER_ROLE_NAME, "reads stacks and their state", ("scan", "gate", "discover")
         )
         self._trust_cli_users(reader)
-        grant_account_read(reader, reads, self._state_bucket_arn)
+        grant_account_read(reader, reads, grants, self._state_bucket_arn)
         imports = self._add_opt_in_condition(
             "ImportFindings", "Whether findings are imported into Security Hub here."
         )
@@ -144,12 +149,10 @@ class MemberStack(cdk.Stack):
     def _create_revert_role(self, reads: Sequence[iam.ManagedPolicy]) -> None:
         enabled = self._add_opt_in_condition("AllowReverts", "Whether to create a role for approved reverts.")
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
-        actions = {*collect_actions_for_all_types(list_write_actions), *CLOUD_CONTROL_WRITES} - {
-            "iam:PassRole"
-        }
+        actions = list_revert_role_actions(list_default_types()) - list_default_actions()
         write_statement = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
-        writes = create_managed_policies(self, "Revert", [write_statement])
-        grant_account_read(role, (*reads, *writes), self._state_bucket_arn)
+        writes = create_managed_policies(self, "Revert", [write_statement], _WRITE_JUSTIFICATION)
+        grant_account_read(role, (*reads, *writes), self._stacks, self._state_bucket_arn)
         locks = f"{self._state_bucket_arn}/*/lock.json"
         role.add_to_policy(
             iam.PolicyStatement(
@@ -157,7 +160,11 @@ class MemberStack(cdk.Stack):
             )
         )
         suppress_wildcard_arns(role, "A revert locks whichever stack it works on, as a deploy does.", locks)
-        role.add_to_policy(_deny_own_roles())
+        for statement in compact_statements(build_member_write_statements(self._stacks), "RevertExtra"):
+            role.add_to_policy(statement)
+        if any(watched.passes_any_role for watched in self._stacks):
+            suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
+        role.add_to_policy(_deny_own_roles([*reads, *writes]))
         _apply_condition(enabled, role, *writes)
 
 
@@ -168,9 +175,12 @@ def _apply_condition(condition: cdk.CfnCondition, *constructs: Construct) -> Non
                 part.cfn_options.condition = condition
 
 
-def _deny_own_roles() -> iam.PolicyStatement:
-    """Prevent privilege escalation through changes to Driftwarden's own roles."""
+def _deny_own_roles(policies: Sequence[iam.ManagedPolicy]) -> iam.PolicyStatement:
+    """Prevent privilege escalation through changes to Driftwarden's own roles and their policies."""
     arn_pattern = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
     return iam.PolicyStatement(
-        sid="DenyOwnRoles", effect=iam.Effect.DENY, actions=["iam:*"], resources=[arn_pattern]
+        sid="DenyOwnRoles",
+        effect=iam.Effect.DENY,
+        actions=["iam:*"],
+        resources=[arn_pattern, *(policy.managed_policy_arn for policy in policies)],
     )

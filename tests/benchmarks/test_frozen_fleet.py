@@ -24,7 +24,7 @@ def frozen() -> Iterator[Emulator]:
     """Start the frozen cloud and apply edit set a."""
     emulator = Emulator(enforce_iam=False)
     runpy.run_path(str(GOLDEN / "cloud.py"))["thaw"](emulator.folder, emulator.port, None)
-    emulator.settings = {
+    emulator.settings |= {
         "PERSIST_STATE": "1",
         "STATE_DIR": str(emulator.folder / "emulator"),
         "S3_PERSIST": "1",

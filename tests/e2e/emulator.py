@@ -131,13 +131,13 @@ class Emulator:
             os.environ.clear()
             os.environ.update(before)
 
-    def client(self, service: str, user: str = "test") -> Any:
-        """Create a boto3 client. The emulator uses the access key as the user name."""
+    def client(self, service: str) -> Any:
+        """Create a boto3 client for the administrator, whom the emulator's CloudTrail calls `test`."""
         return boto3.client(
             service,
             region_name=REGION,
             endpoint_url=self.endpoint,
-            aws_access_key_id=user,
+            aws_access_key_id="test",
             aws_secret_access_key="test",
             config=Config(s3={"addressing_style": "path"}, retries={"total_max_attempts": 3}),
         )

@@ -54,9 +54,8 @@ class Scenario:
         assert moved != history
         s3.put_object(**location, Body=moved.encode())
 
-    def set_retention(self, days: int, user: str) -> None:
-        logs = self.emulator.client("logs", user)
-        logs.put_retention_policy(logGroupName=LOG_GROUP, retentionInDays=days)
+    def set_retention(self, days: int) -> None:
+        self.emulator.client("logs").put_retention_policy(logGroupName=LOG_GROUP, retentionInDays=days)
 
     def set_logs_endpoint(self, endpoint: str) -> None:
         client, name = self.emulator.client("lambda"), self.deployment.find_scanner(STACK)
@@ -67,7 +66,7 @@ class Scenario:
     def create_inbox(self, queue: str) -> str:
         """Create a queue and return its ARN."""
         sqs = self.emulator.client("sqs")
-        url = sqs.create_queue(QueueName=queue)["QueueUrl"]
+        url = self.emulator.create_inbox(queue)
         found = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])
         return str(found["Attributes"]["QueueArn"])
 
@@ -102,14 +101,14 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
 def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_read(
     scenario: Scenario,
 ) -> None:
-    scenario.set_retention(1, "alice")
+    scenario.set_retention(1)
 
     # A new finding has a severity and an attribution.
     assert scenario.scan()["alerted"]
     alert = scenario.receive_alert()
     (classified,) = (severity for severity in alert["severities"] if severity["logicalId"] == "Audit")
     assert (alert["kind"], alert["change"], alert["severity"]) == ("drift", "new", "medium")
-    assert (classified["severity"], classified["who"]["person"]) == ("medium", "alice")
+    assert (classified["severity"], classified["who"]["person"]) == ("medium", "test")
     assert (classified["who"]["event"], classified["who"]["certainty"]) == ("PutRetentionPolicy", "exact")
 
     # An unchanged finding is quiet until its reminder is due.
@@ -121,7 +120,7 @@ def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_
     assert (reminder["change"], reminder["repeat"]) == ("persisting", True)
 
     # A denied read must not resolve the finding, even though the edit was undone.
-    scenario.set_retention(365, "bob")
+    scenario.set_retention(365)
     scenario.log_groups.set_plan(lambda exchange: send_access_denied)
     scenario.scan()
     incomplete = scenario.receive_alert()

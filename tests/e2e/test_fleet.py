@@ -1,7 +1,6 @@
 """A deployed fleet finds the stacks by itself, scans them in a Distributed Map, and agrees with the command.
 
-The emulator runs the map, its reader and its children. It ignores the writer of results, does not redrive,
-and enforces no role: `tests/infra/test_fleets.py` looks at the definition and the policies instead.
+The emulator runs the map, its reader and its children. It ignores the writer of results and does not redrive.
 """
 
 from __future__ import annotations

@@ -62,6 +62,9 @@ class FleetDefinition(BaseModel):
     event_bus: ShortString | None = None
     chat: bool = False
     """Also publish alerts to the chat topic."""
+    secrets: list[str] = []
+    secret_kms_key_arns: list[str] = []
+    extra_read_actions: list[str] = []
     digest: bool = False
     """Send one alert per run and owner instead of one per stack."""
 
@@ -72,6 +75,9 @@ DEPLOYMENT_ONLY_KEYS: Final = frozenset(
         "chat",
         "digest",
         "event_bus",
+        "extra_read_actions",
+        "secret_kms_key_arns",
+        "secrets",
         "schedule",
         "max_concurrency",
         "security_hub",

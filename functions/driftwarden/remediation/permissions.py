@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from driftwarden.remediation.update import list_write_operations
-from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE, CLOUD_CONTROL_WRITE
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.registry import find_parent_type, find_service_reader, list_types
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.skipped import should_read
@@ -88,17 +88,17 @@ def list_removal_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
     )
 
 
+def list_update_read_actions(resource_types: Iterable[str]) -> set[str]:
+    """Return the actions of the reads that only updates make. They use the credentials of the scan."""
+    specs = (*_iter_specs(resource_types), CLOUD_CONTROL_TYPE)
+    return {action for spec in specs for action in _get_actions(spec, spec.update_read_calls)}
+
+
 def list_cloud_control_read_types(resource_types: Iterable[str]) -> tuple[str, ...]:
     """Return the sorted types that only Cloud Control can read."""
     return tuple(
         sorted({name for name in resource_types if find_service_reader(name) is None and should_read(name)})
     )
-
-
-def list_cloud_control_update_types(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """Return the sorted types that are read through their service but updated through Cloud Control."""
-    specs = {name: find_service_reader(name) for name in resource_types}
-    return tuple(sorted(name for name, spec in specs.items() if spec and CLOUD_CONTROL_WRITE in spec.writes))
 
 
 def build_read_session_policy(

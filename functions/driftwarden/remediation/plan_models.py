@@ -185,6 +185,12 @@ class RemovableResource(_PlanEntry):
     items: tuple[PlannedRemoval, ...]
     live_digest: str
 
+    def matches(self, before: Self) -> bool:
+        """Compare without warnings, because the gate adds some after planning."""
+        warnings = {item.path: item.warnings for item in self.items}
+        items = tuple(item.model_copy(update={"warnings": warnings.get(item.path)}) for item in before.items)
+        return super().matches(before.model_copy(update={"items": items}))
+
     @property
     def removable(self) -> tuple[PlannedRemoval, ...]:
         """The items that can be approved for removal."""

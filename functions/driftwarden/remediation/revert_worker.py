@@ -209,11 +209,10 @@ class RevertWorker:
     ) -> RevertResult:
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             return job.build_result(RevertStatus.FAILED, "it could not be read")
+        target = replace(scanned.record, properties={**scanned.record.properties, **desired.values})
         update = UpdateContext(
             scanned.read_context,
-            clients=self.get_write_clients(scanned.record, scanned.live)
-            if self.get_write_clients
-            else self.clients,
+            clients=self.get_write_clients(target, scanned.live) if self.get_write_clients else self.clients,
             desired=unwrap_secrets(desired.values),
             live=scanned.live,
             drifted=desired.drifted,

@@ -12,6 +12,10 @@ from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import (
+    advise_on_denied_write,
+    find_denied_action,
+)
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.errors import UpdateFailed, UpdateWithheld
@@ -305,5 +309,6 @@ def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mappin
 def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
     message = get_error_message(error)
     detail = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    hint = f". Grant {action}" if code in ACCESS_DENIED_CODES else ""
+    denied = code in ACCESS_DENIED_CODES or find_denied_action(message)
+    hint = f". {advise_on_denied_write(action, message)}" if denied else ""
     return UpdateFailed(f"{detail}{hint}", operation=operation, code=code)

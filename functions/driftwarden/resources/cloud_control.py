@@ -11,6 +11,10 @@ import uuid
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from driftwarden.aws.denials import (
+    advise_on_denied_write,
+    find_denied_action,
+)
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.schema import SchemaPath, get_schema
@@ -223,6 +227,8 @@ def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
         return
     code, message = latest.get("ErrorCode", ""), latest.get("StatusMessage", "")
     text = f"Cloud Control could not update it: {code or latest['OperationStatus']}"
+    if action := find_denied_action(message):
+        message = f"{message}. {advise_on_denied_write(action, message)}"
     error = UpdateNotSupported if code == _NOT_UPDATABLE else UpdateFailed
     raise error(
         f"{text} ({message})" if message else text, operation="cloudcontrol:UpdateResource", code=code

@@ -7,6 +7,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeAlias
 
+from driftwarden.aws.denials import (
+    format_key_advice,
+)
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.compare.unreturned import find_unreturned
 from driftwarden.core.errors import log_internal_error
@@ -227,8 +230,8 @@ def _explain_incomplete(
     if not unknown_paths:
         return resolved.cause, resolved.reason
     message = (
-        f"AWS withheld {', '.join(unknown_paths)}; grant the permission needed to read it, "
-        "such as kms:Decrypt on the key that encrypts it"
+        f"AWS withheld {', '.join(unknown_paths)}: grant kms:Decrypt on the key that encrypts it; "
+        + format_key_advice(live.get("KmsKeyArn", ""))
     )
     return NotComparedCause.REFUSED, "; ".join(filter(None, (resolved.reason, message)))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -9,7 +10,13 @@ from itertools import groupby
 from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.denials import (
+    describe_other_policy,
+    find_denied_resource,
+    format_config_advice,
+    format_key_advice,
+)
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.secrets.references import PARAMETER_STORE, SECRETS_MANAGER
 
 GET_SECRET: Final = "secretsmanager:GetSecretValue"  # noqa: S105 - an IAM action
@@ -143,7 +150,7 @@ def _fetch_one(clients: Clients, source: SecretSource) -> FetchResult:
     try:
         return get_value(clients.retrying_client(source.service, source.region), source)
     except ClientError as error:
-        return FetchFailure(_describe_error(source, get_error_code(error)))
+        return FetchFailure(_describe_error(source, get_error_code(error), get_error_message(error)))
     except BotoCoreError as error:
         return FetchFailure(
             f"could not be read in {source.region} ({type(error).__name__}): check network and credentials, "
@@ -169,13 +176,32 @@ def _parse_parameter(parameter: dict[str, Any]) -> FetchResult:
     return FetchedValue(parameter["Value"], secret=parameter.get("Type") == "SecureString")
 
 
-def _describe_error(source: SecretSource, code: str) -> str:
+def _describe_error(source: SecretSource, code: str, message: str) -> str:
     kind, action = (
         ("secret", GET_SECRET) if source.service == SECRETS_MANAGER else ("parameter", GET_PARAMETER)
     )
     detail = f"in {source.region} ({code or 'no error code'})"
     if code in ACCESS_DENIED_CODES:
-        return f"was denied {detail}: grant {action} on the {kind}, and {DECRYPT} on its KMS key"
+        return f"was denied {detail}: " + (
+            describe_other_policy(message)
+            or f"grant {action} on the {kind}, and {DECRYPT} on its KMS key; {_advise(source, message)}"
+        )
     if code in _NOT_FOUND_CODES:
         return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"
     return f"could not be read {detail}: scan again, or check {action} on the {kind}"
+
+
+def _advise(source: SecretSource, message: str) -> str:
+    """Name the missing setting. An explicit deny means that a SecureString is not listed in `secrets`."""
+    if re.search(r"kms:Decrypt|Access to KMS", message) and "explicit deny" not in message:
+        return format_key_advice(find_denied_resource(message))
+    caller = re.search(r"arn:([\w-]+):(?:sts|iam)::(\d{12}):", message)
+    partition, account = caller.groups() if caller else ("aws", "<account id>")
+    prefix = f"arn:{partition}:{source.service}:{source.region}:{account}"
+    if source.name.startswith("arn:"):
+        arn = source.name
+    elif source.service == SECRETS_MANAGER:
+        arn = f"{prefix}:secret:{source.name}"
+    else:
+        arn = f"{prefix}:parameter/{source.name.lstrip('/').partition(':')[0]}"
+    return format_config_advice("secrets", [arn])

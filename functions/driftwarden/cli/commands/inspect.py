@@ -24,10 +24,17 @@ from driftwarden.remediation.permissions import (
     CLOUD_CONTROL_WRITES,
     list_batch_actions,
     list_cloud_control_read_types,
-    list_cloud_control_update_types,
     list_handler_read_actions,
     list_read_actions,
+    list_removal_actions,
     list_write_actions,
+)
+from driftwarden.remediation.write_permissions import (
+    PASS_ROLE,
+    is_read_action,
+    list_dependent_actions,
+    list_handler_update_actions,
+    uses_cloud_control,
 )
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.expected import explain_expectation
@@ -114,7 +121,7 @@ def print_permissions(
     records = [record for member in states for record in member.records.values()]
     types = {record.resource_type for record in records if should_read(record.resource_type)}
     reads = set(list_read_actions(types))
-    writes = set(list_write_actions(types)) if revert else set()
+    writes = {*list_write_actions(types), *list_removal_actions(types)} if revert else set()
     if cloud_control_types := {
         record.resource_type for record in records if record.provisioned_by == "cc-api"
     }:
@@ -123,20 +130,26 @@ def print_permissions(
             *(action for name in cloud_control_types for action in list_handler_read_actions(name)),
         }
         writes.update(CLOUD_CONTROL_WRITES if revert else ())
+    indirect = {
+        action
+        for record in (records if revert else ())
+        for action in (list_handler_update_actions if uses_cloud_control(record) else list_dependent_actions)(
+            record.resource_type
+        )
+    }
+    writes.update(filter(is_read_action, indirect))
     session.out.print_json(_build_policy(ReadWatchedResources=reads, RevertWatchedResources=writes))
     for name in list_cloud_control_read_types(types):
-        missing = [] if list_handler_read_actions(name) else ["read"]
-        missing += ["update"] if revert else []
-        if missing:
+        if not list_handler_read_actions(name):
             session.out.warn(
                 f"{name} is handled by Cloud Control, whose handler calls the service with your credentials: "
-                f"add the {' and '.join(missing)} actions of that service"
+                "add the read actions of that service"
             )
     _print_permission_notes(session, states)
-    for name in list_cloud_control_update_types(types) if revert else ():
+    if optional := sorted(indirect - writes - {PASS_ROLE}):
         session.out.warn(
-            f"{name} is updated by Cloud Control, whose handler calls the service with your credentials: add "
-            "the update actions of that service"
+            "Cloud Control handlers and some services make further calls with your credentials. "
+            f"Depending on the reverted property, add: {', '.join(optional)}"
         )
     if revert:
         session.out.warn(

@@ -12,9 +12,9 @@ from driftwarden.core.model import NotComparedCause
 from driftwarden.reports.document import Notice, ScanReport
 
 _ADVICE_BY_CAUSE: Final = {
-    NotComparedCause.READ_FAILED: "Failed reads: grant the scanner the action listed with the resource; "
+    NotComparedCause.READ_FAILED: "Failed reads: apply the fix that is listed with the resource; "
     "after throttling or a timeout, scan again.",
-    NotComparedCause.REFUSED: "Unresolved secret references: grant the scanner the action listed with the "
+    NotComparedCause.REFUSED: "Unresolved secret references: apply the fix that is listed with the "
     "resource, or write the reference as a full ARN, which includes its region.",
     NotComparedCause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
     NotComparedCause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, "

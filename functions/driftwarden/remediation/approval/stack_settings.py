@@ -9,8 +9,9 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.model import Properties, ResourceState, StackRef
-from driftwarden.remediation.approval.session_policy import ArnScope, build_sessions
-from driftwarden.remediation.permissions import list_cloud_control_read_types
+from driftwarden.remediation.approval.permission_check import RevertGrants, check_permissions
+from driftwarden.remediation.approval.resource_arns import ArnScope
+from driftwarden.remediation.approval.session_policy import build_session_policy
 from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
@@ -36,8 +37,8 @@ class StackRevertSettings:
     undeclared: UndeclaredMode = "drift"
     writer_arn: str | None = None
     """Role in this account that is assumed once per resource to write. `role_arn` takes precedence."""
-    extra_actions: tuple[str, ...] = ()
-    """Additional IAM actions for Cloud Control handlers, and iam:PassRole."""
+    grants: RevertGrants = field(default_factory=RevertGrants)
+    """What that role is allowed to do."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +53,10 @@ class RevertibleStack:
 
     def create_plan(self) -> PlanContent:
         """Scan the stack and plan a revert of its current drift. Raises the errors of `scan`."""
-        return plan_stack(self.scan())
+        scan = self.scan()
+        plan = plan_stack(scan)
+        has_role = self.settings.role_arn or self.settings.writer_arn
+        return check_permissions(plan, scan, self.settings.grants) if has_role else plan
 
     def scan(self) -> StackScanDetails:
         """Scan the stack with the deployed scanner's settings.
@@ -117,14 +121,8 @@ class RevertibleStack:
         scope = ArnScope(partition=role.split(":")[1], region=self.ref.region, account=account)
 
         def create_scoped_clients(record: ResourceState, live: Properties) -> Clients:
-            is_cross_account_cloud_control = bool(
-                self.settings.role_arn and list_cloud_control_read_types([record.resource_type])
-            )
-            # Only the other account's role defines which actions its Cloud Control handlers need.
-            policy = (
-                None
-                if is_cross_account_cloud_control
-                else self._build_policy(replace(record, observed=live), scope)
+            policy = build_session_policy(
+                replace(record, observed=live), scope, self.settings.grants.extra_actions
             )
             return Clients(
                 region=self.ref.region,
@@ -134,10 +132,6 @@ class RevertibleStack:
             )
 
         return create_scoped_clients
-
-    def _build_policy(self, record: ResourceState, scope: ArnScope) -> str:
-        (session,) = build_sessions([record], scope, extra_actions=self.settings.extra_actions)
-        return session.policy
 
     def check_unlocked(self) -> None:
         """Check that the stack lock is free by acquiring and releasing it.

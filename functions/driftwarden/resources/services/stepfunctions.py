@@ -30,8 +30,8 @@ def _convert_tracing(enabled: Any) -> dict[str, Any]:
     return {"Enabled": enabled}
 
 
-# UpdateStateMachine requires a definition or a role.
-_STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "roleArn": "{main.roleArn}"})
+# UpdateStateMachine requires a definition or a role. Sending the unchanged role would need iam:PassRole.
+_STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "definition": "{main.definition}"})
 _TAGS = TagWrite(
     "TagResource",
     "UntagResource",

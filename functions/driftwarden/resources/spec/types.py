@@ -258,6 +258,7 @@ class Prop:
         serialize: Converts the property to its request value. Defaults to `convert.write`.
         unset: Value to send if the baseline has none. Defaults to `default`, then `empty`. ABSENT refuses the
             revert, except that style `whole` omits the field (as `put` always does).
+        dependent_actions: IAM actions that the service checks or calls as the caller when it is set.
         warn: Warning for a revert that destroys data or weakens security.
         refuse: Why this property is not reverted; the resource's other properties still are. Create-only
             properties are refused automatically.
@@ -290,6 +291,7 @@ class Prop:
     request_path: str = ""
     serialize: Callable[[Any], Any] | None = None
     unset: Any = Unset.AS_DECLARED
+    dependent_actions: tuple[str, ...] = ()
     warn: str | RevertWarning = ""
     refuse: str | RevertWarning = ""
     evidence: str = ""

@@ -12,6 +12,10 @@ from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 from botocore.paginate import Paginator
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.denials import (
+    advise_on_denied_read,
+    find_denied_action,
+)
 from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
     THROTTLING_CODES,
@@ -22,6 +26,7 @@ from driftwarden.aws.error_codes import (
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import (
@@ -245,7 +250,7 @@ class ReadContext:
                         raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
                     raise ResourceDeletedError from error
                 if code not in THROTTLING_CODES or not retries_left:
-                    raise _wrap_client_error(error, service, declared, code) from error
+                    raise _wrap_client_error(error, service, declared, code, self.record) from error
             except BotoCoreError as error:
                 raise _wrap_botocore_error(error, f"{service}:{operation}", self.record) from error
         raise AssertionError("unreachable: the last attempt returns or raises")
@@ -317,11 +322,17 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
     return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
 
 
-def _wrap_client_error(error: ClientError, service: str, declared: Call, code: str) -> ReadError:
+def _wrap_client_error(
+    error: ClientError, service: str, declared: Call, code: str, record: ResourceState
+) -> ReadError:
     operation = f"{service}:{declared.operation}"
     message = get_error_message(error)
     summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    if code not in ACCESS_DENIED_CODES:
+    # Cloud Control reports some denials of its handlers under other error codes.
+    denied = find_denied_action(message)
+    if code not in ACCESS_DENIED_CODES and not denied:
         return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
     action = declared.action or get_iam_action(service, declared.operation)
-    return ReadError(f"{summary}. Grant {action}.", operation=operation, code=code, action=action)
+    schema = get_schema(record.resource_type) if service == "cloudcontrol" else None
+    advice = advise_on_denied_read((schema and schema.read_actions) or [action], message)
+    return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=denied or action)

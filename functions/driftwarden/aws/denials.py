@@ -1,0 +1,90 @@
+"""Turn an access denial into the line of deployment configuration that fixes it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+from typing import Final
+
+EXTRA_READ_ACTIONS_ENV_VAR: Final = "EXTRA_READ_ACTIONS"
+"""Holds the configured `extra_read_actions`, separated by spaces, for the scanner's session policies."""
+
+READ_ACTION_PATTERN: Final = (
+    r"[a-z0-9-]+:(?:GET|(?:Admin|Batch)?(?:Describe|Get|List|Lookup|Search|View)[A-Za-z0-9]*)"
+    "|s3express:CreateSession"
+)
+"""The actions that `extra_read_actions` accepts."""
+
+# Message formats: IAM User Guide, "Troubleshoot access denied error messages".
+_ACTION: Final = re.compile(r"not authorized to perform:? ([A-Za-z0-9-]+):(\w+)")
+_RESOURCE: Final = re.compile(r'on resource:? "?(arn:[^\s",]*[^\s",.])')
+_OTHER_POLICY: Final = re.compile(
+    r"(?:explicit deny in an?|because no) (service control policy|resource control policy"
+    r"|resource-based policy|permissions boundary|VPC endpoint policy)"
+)
+
+
+def find_denied_action(message: str) -> str:
+    """Return the IAM action that an AWS error message names as denied, or an empty string."""
+    match = _ACTION.search(message)
+    return f"{match[1].lower()}:{match[2]}" if match else ""
+
+
+def find_denied_resource(message: str) -> str:
+    """Return the ARN that an AWS error message names as denied, or an empty string."""
+    match = _RESOURCE.search(message)
+    return match[1] if match else ""
+
+
+def format_setting(name: str, values: Iterable[str]) -> str:
+    """Format a list setting as a line of TOML in backticks."""
+    return f"`{name} = {json.dumps(list(values))}`"
+
+
+def format_config_advice(name: str, values: Iterable[str]) -> str:
+    """Advise adding `values` to a setting of the stack's `[[stacks]]` or `[[fleets]]` table."""
+    return f"in a deployment, add {format_setting(name, values)} in watched-stacks.toml and redeploy"
+
+
+def format_key_advice(key_arn: str) -> str:
+    """Advise allowing decryption with a customer managed key. `key_arn` may be empty."""
+    return format_config_advice("secret_kms_key_arns", [key_arn or "<key ARN>"])
+
+
+def describe_other_policy(message: str) -> str:
+    """Explain a denial that no permission of the caller can fix, or return an empty string."""
+    match = _OTHER_POLICY.search(message)
+    return f"No Driftwarden setting overrides the {match[1]}: change that policy" if match else ""
+
+
+def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
+    """Return one sentence, without a period, that says how to allow a read.
+
+    Args:
+        actions: The IAM actions that the call is known to need.
+        message: AWS's error message. An action named in it takes precedence, because services also call
+            other services with the caller's permissions.
+    """
+    if advice := describe_other_policy(message):
+        return advice
+    names = [denied] if (denied := find_denied_action(message)) else list(actions)
+    resource = find_denied_resource(message)
+    if names == ["kms:Decrypt"]:
+        advice = format_key_advice(resource)
+    elif names == ["secretsmanager:GetSecretValue"]:
+        advice = format_config_advice("secrets", [resource or "<secret ARN>"])
+    elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
+        advice = format_config_advice("extra_read_actions", names)
+    else:
+        advice = "a deployed scanner gets only read actions, so add an ignore rule for this resource there"
+    return f"Grant {', '.join(names)}; {advice}"
+
+
+def advise_on_denied_write(action: str, message: str) -> str:
+    """Return one sentence, without a period, that says how to allow a write that needs `action`."""
+    action = find_denied_action(message) or action
+    advice = format_config_advice("extra_write_actions", [action])
+    if action == "iam:PassRole" and (role := find_denied_resource(message)):
+        advice += f", together with {format_setting('pass_roles', [role])}"
+    return describe_other_policy(message) or f"Grant {action}; {advice}"

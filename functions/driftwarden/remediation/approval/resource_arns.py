@@ -1,0 +1,239 @@
+"""Derive the ARNs that IAM authorizes an update against, from a resource's state and `iam_arns.json`."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+import driftwarden.resources
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.permissions import (
+    MULTI_REGION_TYPES,
+    list_write_actions,
+)
+
+WILDCARD: Final = "*"
+_MAX_ARN_KINDS: Final = 6
+_MAX_FALLBACK_FORMATS: Final = 2
+_IAM_SPECIAL_CHARS: Final = re.compile(r"[*?$]")
+
+_TARGET_PROPERTIES: Final = {
+    "lambda": (("functionname", "targetfunctionarn"), "function:"),
+    "sns": (("topics", "topicarn"), ""),
+    "sqs": (("queues",), ""),
+}
+"""By service: the properties that name the authorized resource, and the prefix of its name in an ARN."""
+
+_VARIANTS: Final = (
+    # Requests name an IAM entity without its path, but IAM authorizes the ARN with it.
+    (re.compile(r"(:iam::\d+:(?:role|user|group|instance-profile))/([^/*]+)$"), r"\1/*/\2"),
+    # Versions and aliases of a function, streams of a log group, and indexes of a table.
+    (re.compile(r":(function|log-group):[^:*]+$"), r"\g<0>:*"),
+    (re.compile(r":dynamodb:.*:table/[^/*]+$"), r"\g<0>/*"),
+)
+"""Substitutions that give further ARNs of the same resource."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ArnScope:
+    """The partition, region and account used to build resource ARNs."""
+
+    partition: str
+    region: str
+    account: str
+
+
+def resolve_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
+    """Return the ARN patterns on which an update of the resource needs `action`.
+
+    Returns:
+        `{"*"}` if the ARNs cannot be derived. Empty if the action must not be granted.
+    """
+    arns = _find_target_arns(action, record, scope) or _derive_arns(action, record, scope)
+    if record.resource_type in MULTI_REGION_TYPES:
+        arns = {arn.replace(f":{scope.region}:", ":*:", 1) for arn in arns}
+    return arns | {pattern.sub(variant, arn) for pattern, variant in _VARIANTS for arn in arns}
+
+
+def _find_target_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
+    """Return the queues, topics or functions that a policy, subscription or setting is attached to."""
+    service = action.partition(":")[0]
+    names, resource = _TARGET_PROPERTIES.get(service, ((), ""))
+    if _load_formats().get(action) != (f"arn:{{p}}:{service}:{{r}}:{{a}}:{resource}{{}}",):
+        return set()
+    prefix = f"arn:{scope.partition}:{service}:{scope.region}:{scope.account}:{resource}"
+    return {
+        _escape_name(value if value.startswith("arn:") else prefix + value.rpartition("/")[2])
+        for value in _list_property_values(record, names)
+    }
+
+
+def _list_property_values(record: ResourceState, names: Sequence[str]) -> list[str]:
+    """Return the recorded and live strings in the properties with these lower-case names."""
+    return [
+        item
+        for properties in (record.properties, record.observed or {})
+        for key, value in properties.items()
+        if key.lower() in names
+        for item in (value if isinstance(value, list) else [value])
+        if isinstance(item, str) and item
+    ]
+
+
+def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
+    formats = [
+        arn_format.replace("{p}", scope.partition).replace("{r}", scope.region).replace("{a}", scope.account)
+        for arn_format in _load_formats().get(action, (WILDCARD,))
+    ]
+    if formats == [WILDCARD]:
+        return {WILDCARD}
+    own_formats = _select_own_formats(formats, record)
+    resource_arns = {
+        arn
+        for arn in _get_recorded_arns(record)
+        if any(_compile_format(arn_format).fullmatch(arn) for arn_format in own_formats)
+    }
+    if not resource_arns:
+        resource_arns = {
+            _fill_format(arn_format, name)
+            for arn_format in own_formats
+            for name in _find_placeholder_values(arn_format, record)
+        }
+    if not resource_arns:
+        # Never fall back to `*` for IAM actions, or for a physical id that contains a wildcard.
+        pattern = _IAM_SPECIAL_CHARS.search(record.physical_id)
+        return set() if pattern or action.startswith("iam:") else {WILDCARD}
+    return (
+        resource_arns
+        if "tag" in action.lower()
+        else resource_arns | _build_related_arns(formats, own_formats)
+    )
+
+
+def _build_related_arns(formats: Sequence[str], own_formats: Sequence[str]) -> set[str]:
+    """Return wildcard ARNs for the other resource kinds that an action is authorized against.
+
+    They have no effect without the grant on the resource itself.
+    """
+    kinds = {_get_arn_kind(arn_format) for arn_format in own_formats}
+    others = {
+        _fill_format(arn_format, ()) for arn_format in formats if _get_arn_kind(arn_format) not in kinds
+    }
+    return others if len(formats) <= _MAX_ARN_KINDS else set()
+
+
+def _select_own_formats(formats: Sequence[str], record: ResourceState) -> list[str]:
+    """Select the resource's own ARN formats, using its type name, other actions or properties."""
+    named = [arn_format for arn_format in formats if _matches_type_name(arn_format, record)]
+    longest = max((len(_get_arn_kind(arn_format)) for arn_format in named), default=0)
+    by_name = [arn_format for arn_format in named if len(_get_arn_kind(arn_format)) == longest]
+    by_actions = [
+        arn_format
+        for arn_format in formats
+        if _get_arn_kind(arn_format) in _get_primary_kinds(record.resource_type)
+    ]
+    if len(by_actions) == 1 and not any(
+        _get_arn_kind(arn_format) == _get_arn_kind(by_actions[0]) for arn_format in by_name
+    ):
+        return by_actions
+    by_property = [arn_format for arn_format in formats if _find_names_in_properties(arn_format, record)]
+    return by_name or by_property or (list(formats) if len(formats) <= _MAX_FALLBACK_FORMATS else [])
+
+
+def _matches_type_name(arn_format: str, record: ResourceState) -> bool:
+    kind = _normalize_name(_get_arn_kind(arn_format))
+    return bool(kind) and kind in _normalize_name(record.resource_type.rpartition("::")[2])
+
+
+@cache
+def _get_primary_kinds(resource_type: str) -> frozenset[str]:
+    """Return the ARN kinds of the type's write actions that support exactly one kind."""
+    single = (_load_formats().get(action, ()) for action in list_write_actions([resource_type]))
+    return frozenset(_get_arn_kind(formats[0]) for formats in single if len(formats) == 1) - {"", WILDCARD}
+
+
+def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
+    """Yield values for a format's placeholders, from a property or the physical id."""
+    variables = arn_format.count("{}")
+    if not variables:
+        yield ()
+        return
+    if not _matches_type_name(arn_format, record):
+        values = _find_names_in_properties(arn_format, record)
+        yield from ((name,) for name in values)
+        if values or ":iam:" in arn_format:
+            return
+    identifier = record.physical_id
+    if identifier.startswith("arn:"):
+        return
+    if identifier.startswith(("http://", "https://")):
+        identifier = identifier.rpartition("/")[2]
+    if ":ssm:" in arn_format:
+        identifier = identifier.lstrip("/")
+    identifier = identifier.removeprefix(f"{_get_arn_kind(arn_format)}/")
+    parts = tuple(identifier.split("|"))
+    if len(parts) > 1:
+        parts = tuple(part for part in parts if any(char.isalpha() for char in part))
+    if variables == 1:
+        path = str(record.properties.get("Path") or "/").strip("/")
+        prefix = f"{path}/" if ":iam:" in arn_format and path else ""
+        yield from ((prefix + part,) for part in parts)
+    elif parts:
+        yield parts[-variables:]
+
+
+def _find_names_in_properties(arn_format: str, record: ResourceState) -> list[str]:
+    """Return the names in properties named after the ARN kind, such as `Roles` or `FunctionName`."""
+    kind = _normalize_name(_get_arn_kind(arn_format))
+    names = _list_property_values(record, (kind, f"{kind}s", f"{kind}name", f"{kind}id")) if kind else []
+    last = (name.rpartition("/")[2].rpartition(":")[2] for name in names)
+    return sorted({str(name) for name in last if name})
+
+
+def _fill_format(arn_format: str, names: Sequence[str]) -> str:
+    """Fill the last placeholders with `names` and the earlier ones with `*`."""
+    pieces = arn_format.split("{}")
+    variables = len(pieces) - 1
+    values = [WILDCARD] * (variables - len(names)) + [_escape_name(name) for name in names[-variables:]]
+    return "".join(piece + name for piece, name in zip(pieces, [*values, ""], strict=True))
+
+
+def _escape_name(name: str) -> str:
+    """Escape characters that IAM treats as wildcards or policy variables."""
+    return _IAM_SPECIAL_CHARS.sub(lambda match: f"${{{match[0]}}}", name)
+
+
+def _get_recorded_arns(record: ResourceState) -> set[str]:
+    texts = [record.physical_id, *record.attributes.values()]
+    arns = {text for text in texts if isinstance(text, str) and text.startswith("arn:")}
+    return {arn for arn in arns if not _IAM_SPECIAL_CHARS.search(arn)} | {
+        arn.removesuffix(":*") for arn in arns
+    }
+
+
+def _get_arn_kind(arn: str) -> str:
+    """Return `role` for `arn:aws:iam::1:role/x`, or an empty string if the ARN has only a name."""
+    resource = arn.split(":", 5)[-1].lstrip("/")
+    kind = re.split(r"[/:]", resource, maxsplit=1)
+    return kind[0] if len(kind) > 1 else ""
+
+
+def _normalize_name(text: str) -> str:
+    return re.sub(r"[^a-z0-9]", "", text.lower())
+
+
+@cache
+def _compile_format(arn_format: str) -> re.Pattern[str]:
+    return re.compile(".+".join(re.escape(piece) for piece in arn_format.split("{}")))
+
+
+@cache
+def _load_formats() -> dict[str, tuple[str, ...]]:
+    path = Path(driftwarden.resources.__file__).with_name("iam_arns.json")
+    loaded: dict[str, list[str]] = json.loads(path.read_text(encoding="utf-8"))
+    return {action: tuple(formats) for action, formats in loaded.items()}

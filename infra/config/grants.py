@@ -1,0 +1,46 @@
+"""Settings that extend what the reader role of a stack or fleet may read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from pydantic import BaseModel, field_validator
+
+from driftwarden.core.settings import TABLE_CONFIG
+from infra.config.fields import KeyArn, ReadAction, SecretArn
+
+READER_ROLE_NAME: Final = "driftwarden-reader"
+"""Name of the reader role in the member account template."""
+
+
+class ReadGrants(BaseModel):
+    """Permissions in addition to the defaults. For other accounts, they go into the member template."""
+
+    model_config = TABLE_CONFIG
+
+    secrets: list[SecretArn] = []
+    """Secrets and SecureString parameters that the scanner may read to resolve dynamic references."""
+    secret_kms_key_arns: list[KeyArn] = []
+    """Customer managed KMS keys that encrypt `secrets`, Lambda environments or other configuration."""
+    extra_read_actions: list[ReadAction] = []
+    """Additional IAM actions for reading resources. The report of a denied read gives the line to add."""
+
+    @field_validator("extra_read_actions")
+    @classmethod
+    def _refuse_reading_all_secrets(cls, actions: list[str]) -> list[str]:
+        if "secretsmanager:getsecretvalue" in map(str.lower, actions):
+            raise ValueError(
+                "secretsmanager:GetSecretValue would expose every secret; list ARNs in `secrets`"
+            )
+        return actions
+
+    def require_template_roles(self, role_arns: Iterable[str]) -> None:
+        """Raise ValueError if permissions are configured for a role that Driftwarden does not create."""
+        configured = [name for name in ReadGrants.model_fields if getattr(self, name)]
+        for arn in role_arns:
+            if configured and not arn.endswith(f":role/{READER_ROLE_NAME}"):
+                raise ValueError(
+                    f"{', '.join(configured)}: not used with role_arn {arn}, which is not the member "
+                    f"template's {READER_ROLE_NAME}; grant it to that role in its account"
+                )
