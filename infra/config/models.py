@@ -156,7 +156,7 @@ class DeploymentDefaults(_ConfigTable):
         return int(self.approval_timeout[:-1]) * SECONDS_PER_UNIT[self.approval_timeout[-1]]
 
 
-class WatchedStack(ReadGrants):
+class WatchedStack(ReadGrants, _ConfigTable):
     """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName

@@ -56,6 +56,13 @@ def list_dependent_actions(resource_type: str, names: Collection[str] | None = N
     }
 
 
+def list_cross_service_reads(resource_type: str) -> set[str]:
+    """Return the update handler's reads in other services, with which a service validates a request."""
+    own = tuple({action.partition(":")[0] + ":" for action in list_write_actions([resource_type])})
+    reads = filter(is_read_action, list_handler_update_actions(resource_type))
+    return {action for action in reads if not action.startswith(own)}
+
+
 def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
     """Return the actions that a revert role gets for these types without `extra_write_actions`.
 

@@ -22,6 +22,7 @@ _PRINCIPALS: Final = {
     "EMR": ("elasticmapreduce", "ec2"),
     "ElasticBeanstalk": ("elasticbeanstalk", "ec2"),
     "ElasticLoadBalancingV2": ("elasticloadbalancing",),
+    "IAM": ("ec2",),
     "KinesisFirehose": ("firehose",),
     "Neptune": ("rds", "monitoring.rds"),
     "OpenSearchService": ("es",),
@@ -30,7 +31,7 @@ _PRINCIPALS: Final = {
     "StepFunctions": ("states",),
 }
 _SERVICES_WITHOUT_ROLES: Final = frozenset(
-    {"CloudFormation", "DynamoDB", "IAM", "KMS", "Route53", "SQS", "SecretsManager"}
+    {"CloudFormation", "DynamoDB", "KMS", "Route53", "SQS", "SecretsManager"}
 )
 
 
@@ -41,8 +42,10 @@ def list_service_principals(resource_types: Iterable[str]) -> tuple[str, ...]:
     } - _SERVICES_WITHOUT_ROLES
     return tuple(
         sorted(
-            f"{principal}.amazonaws.com"
-            for service in services
-            for principal in _PRINCIPALS.get(service, (service.lower(),))
+            {
+                f"{principal}.amazonaws.com"
+                for service in services
+                for principal in _PRINCIPALS.get(service, (service.lower(),))
+            }
         )
     )

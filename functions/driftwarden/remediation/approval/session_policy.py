@@ -24,6 +24,7 @@ from driftwarden.remediation.write_permissions import (
     PASS_ROLE,
     find_passed_roles,
     is_read_action,
+    list_cross_service_reads,
     list_dependent_actions,
     list_handler_update_actions,
     uses_cloud_control,
@@ -61,6 +62,8 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
     indirect = {action for action in dependent if is_read_action(action)} | extra
     if uses_cloud_control(record):
         indirect |= {*CLOUD_CONTROL_WRITES, *list_handler_update_actions(name)}
+    else:
+        indirect |= list_cross_service_reads(name)
     grants: Grants = dict.fromkeys(indirect - {PASS_ROLE}, (WILDCARD,))
     for action in {*list_write_actions([name])} - {*CLOUD_CONTROL_WRITES}:
         grants[action] = tuple(sorted(resolve_arns(action, record, scope)))

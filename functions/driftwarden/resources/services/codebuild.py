@@ -15,6 +15,9 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     to_request_value,
 )
+from driftwarden.resources.spec.iam_actions import (
+    VPC_LOOKUPS,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
@@ -278,7 +281,9 @@ PROJECT = ResourceType(
             ),
             evidence="Terraform's aws_codebuild_project: project_visibility",
         ),
-        "VpcConfig": Prop(_convert_vpc, empty={}, write=_SETTINGS, serialize=_VPC),
+        "VpcConfig": Prop(
+            _convert_vpc, empty={}, dependent_actions=VPC_LOOKUPS, write=_SETTINGS, serialize=_VPC
+        ),
     },
     writes=(_UPDATE_SOURCE, _UPDATE_ENVIRONMENT, _SETTINGS, _UPDATE_VISIBILITY, _UPDATE_WEBHOOK),
 )

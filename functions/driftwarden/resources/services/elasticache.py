@@ -10,6 +10,9 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
+from driftwarden.resources.spec.iam_actions import (
+    LOG_DELIVERY,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
@@ -111,6 +114,7 @@ CACHE_CLUSTER = ResourceType(
         "NotificationTopicArn": Prop(
             _get_active_topic,
             response_path="NotificationConfiguration",
+            dependent_actions=LOG_DELIVERY,
             write=_MODIFY,
             serialize=as_is,
             unset="",

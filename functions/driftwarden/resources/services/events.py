@@ -31,6 +31,9 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     to_request_value,
 )
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
@@ -304,7 +307,11 @@ EVENT_BUS = ParentType(
         ),
         "Description": Prop(empty="", write=_BUS, unset=ABSENT),
         "KmsKeyIdentifier": Prop(
-            empty="", write=_BUS, unset=ABSENT, warn="senders and archives without access to that key fail"
+            empty="",
+            dependent_actions=KEY_USE,
+            write=_BUS,
+            unset=ABSENT,
+            warn="senders and archives without access to that key fail",
         ),
         "LogConfig": Prop(non_empty(pick("IncludeDetail", "Level")), write=_BUS),
         "Name": Prop(),

@@ -217,6 +217,7 @@ LOG_GROUP = ParentType(
         ),
         "KmsKeyId": Prop(
             empty="",
+            dependent_actions=("kms:DescribeKey",),
             write=_ASSOCIATE_KMS_KEY,
             remove=_DISASSOCIATE_KMS_KEY,
             warn="existing log events still need the current key",

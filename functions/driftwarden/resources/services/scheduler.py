@@ -7,6 +7,9 @@ from typing import Any
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, convert_fields, iso_time, rename_fields
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -58,7 +61,7 @@ SCHEDULE = ResourceType(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", _is_emptied)
         ),
         "GroupName": Prop(read=_read_group),
-        "KmsKeyArn": Prop(write=_SCHEDULE),
+        "KmsKeyArn": Prop(dependent_actions=KEY_USE, write=_SCHEDULE),
         "Name": Prop(),
         "ScheduleExpression": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", _is_emptied)

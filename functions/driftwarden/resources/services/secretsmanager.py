@@ -10,6 +10,9 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.children import DeclaredBy, ParentType, resource_policy_collection
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import Call, ListWrite, Prop, TagWrite, Write
@@ -71,6 +74,7 @@ SECRET = ParentType(
             empty="",
             default="alias/aws/secretsmanager",
             unset="",
+            dependent_actions=KEY_USE,
             write=_SECRET,
             warn="readers need the new key; versions that cannot be re-encrypted keep the current key",
             evidence="DescribeSecret omits the AWS managed key",

@@ -6,6 +6,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
@@ -82,6 +85,7 @@ STATE_MACHINE = ResourceType(
                 Type="type", KmsKeyId="kmsKeyId", KmsDataKeyReusePeriodSeconds="kmsDataKeyReusePeriodSeconds"
             ),
             empty={},
+            dependent_actions=KEY_USE,
             write=_STATE_MACHINE,
             unset={"Type": "AWS_OWNED_KEY"},
             warn="executions and their readers need access to the new key",

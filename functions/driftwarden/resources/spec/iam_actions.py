@@ -7,6 +7,19 @@ from __future__ import annotations
 
 from typing import Final
 
+# Shared `Prop.dependent_actions`. Sources: the update handlers in the registry schemas, and the user guides.
+VPC_LOOKUPS: Final = ("ec2:DescribeSecurityGroups", "ec2:DescribeSubnets", "ec2:DescribeVpcs")
+KEY_GRANT: Final = ("kms:CreateGrant", "kms:DescribeKey")
+KEY_USE: Final = ("kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKey")
+INSTANCE_LAUNCH: Final = ("ec2:CreateTags", "ec2:RunInstances", "iam:PassRole")
+LOG_DELIVERY: Final = (
+    *(f"logs:{verb}LogDelivery" for verb in ("Create", "Delete", "Get", "Update")),
+    "logs:DescribeLogGroups",
+    "logs:DescribeResourcePolicies",
+    "logs:ListLogDeliveries",
+    "logs:PutResourcePolicy",
+)
+
 _PREFIXES: Final = {
     "apigatewayv2": "apigateway",
     "application-autoscaling": "application-autoscaling",

@@ -16,6 +16,9 @@ from driftwarden.resources.services.apigatewayv2.shared import (
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import tag_list, tag_map
+from driftwarden.resources.spec.iam_actions import (
+    LOG_DELIVERY,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
@@ -121,7 +124,7 @@ STAGE = ResourceType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", _STAGE_ID_PARAMS),),
     properties={
-        "AccessLogSettings": Prop(write=_STAGE, remove=_DELETE_ACCESS_LOGS),
+        "AccessLogSettings": Prop(dependent_actions=LOG_DELIVERY, write=_STAGE, remove=_DELETE_ACCESS_LOGS),
         "ApiId": Prop(response_path="props.ApiId"),
         "AutoDeploy": Prop(empty=False, write=_STAGE),
         "ClientCertificateId": Prop(write=_STAGE, unset=""),

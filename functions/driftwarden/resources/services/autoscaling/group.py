@@ -12,6 +12,9 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, sort_by, tag_list
+from driftwarden.resources.spec.iam_actions import (
+    INSTANCE_LAUNCH,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import (
     MatchByField,
@@ -339,6 +342,7 @@ AUTO_SCALING_GROUP = ParentType(
         "LaunchConfigurationName": Prop(),
         "LaunchTemplate": Prop(
             pick("LaunchTemplateId", "LaunchTemplateName", "Version"),
+            dependent_actions=INSTANCE_LAUNCH,
             write=_GROUP,
             unset={},
             warn="new instances are launched from another version",
@@ -364,7 +368,10 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "MinSize": Prop(empty=0, write=_GROUP, unset=ABSENT, evidence=CDKD_READER),
         "MixedInstancesPolicy": Prop(
-            write=_GROUP, unset={}, warn="new instances are launched from another version"
+            dependent_actions=INSTANCE_LAUNCH,
+            write=_GROUP,
+            unset={},
+            warn="new instances are launched from another version",
         ),
         "NewInstancesProtectedFromScaleIn": Prop(empty=False, write=_GROUP),
         "NotificationConfiguration": Prop(_convert_single_notification, response_path="notifications"),

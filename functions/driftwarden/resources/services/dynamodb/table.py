@@ -31,6 +31,9 @@ from driftwarden.resources.services.dynamodb.settings import (
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.iam_actions import (
+    KEY_GRANT,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import collect_identifiers
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
@@ -233,6 +236,7 @@ TABLE = ParentType(
         "KinesisStreamSpecification": Prop(
             convert_kinesis_destinations,
             response_path="streams",
+            dependent_actions=("kinesis:PutRecords",),
             write=_KINESIS_DESTINATION,
             warn="the Kinesis streaming destination is replaced or removed",
         ),
@@ -278,6 +282,7 @@ TABLE = ParentType(
         "SSESpecification": Prop(
             convert_encryption,
             response_path="SSEDescription",
+            dependent_actions=KEY_GRANT,
             write=changes.SETTINGS,
             serialize=changes.serialize_encryption,
             unset={},

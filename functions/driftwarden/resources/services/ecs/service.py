@@ -327,7 +327,11 @@ SERVICE = ResourceType(
             capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=SCHEMA_DESCRIPTION
         ),
         "Tags": Prop(tag_list, empty=[], write=_SERVICE_TAGS),
-        "TaskDefinition": Prop(write=_SERVICE, warn="later deployments by other pipelines are rolled back"),
+        "TaskDefinition": Prop(
+            dependent_actions=("iam:PassRole",),
+            write=_SERVICE,
+            warn="later deployments by other pipelines are rolled back",
+        ),
         "VolumeConfigurations": Prop(response_path=None),
         "VpcLatticeConfigurations": Prop(
             read=_read_lattice_configurations,

@@ -50,7 +50,13 @@ INSTANCE_PROFILE = ResourceType(
     properties={
         "InstanceProfileName": Prop(),
         "Path": Prop(),
-        "Roles": Prop(pluck("RoleName"), empty=[], write=_ROLE, warn="instances briefly have no credentials"),
+        "Roles": Prop(
+            pluck("RoleName"),
+            empty=[],
+            dependent_actions=("iam:PassRole",),
+            write=_ROLE,
+            warn="instances briefly have no credentials",
+        ),
     },
     writes=(_ROLE,),
 )

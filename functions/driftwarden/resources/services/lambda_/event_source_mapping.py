@@ -8,6 +8,9 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import rename_fields, sort_by, tag_list, tag_map
+from driftwarden.resources.spec.iam_actions import (
+    KEY_USE,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
@@ -121,7 +124,11 @@ EVENT_SOURCE_MAPPING = ResourceType(
             unset=[],
         ),
         "KmsKeyArn": Prop(
-            response_path="KMSKeyArn", write=_EVENT_SOURCE_MAPPING, request_path="KMSKeyArn", unset=""
+            response_path="KMSKeyArn",
+            dependent_actions=KEY_USE,
+            write=_EVENT_SOURCE_MAPPING,
+            request_path="KMSKeyArn",
+            unset="",
         ),
         "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),

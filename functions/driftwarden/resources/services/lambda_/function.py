@@ -21,6 +21,10 @@ from driftwarden.resources.spec.converters import (
     tag_map,
     wrap_in,
 )
+from driftwarden.resources.spec.iam_actions import (
+    KEY_GRANT,
+    VPC_LOOKUPS,
+)
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import RECORDED
@@ -155,6 +159,7 @@ FUNCTION = ParentType(
         ),
         "CodeSigningConfigArn": Prop(
             response_path="signing.CodeSigningConfigArn",
+            dependent_actions=("lambda:GetCodeSigningConfig",),
             write=_FUNCTION_CODE_SIGNING_CONFIG,
             remove=_DELETE_FUNCTION_CODE_SIGNING_CONFIG,
             warn=RevertWarning("unsigned code can be deployed", _removes_code_signing),
@@ -217,13 +222,18 @@ FUNCTION = ParentType(
             unset={},
         ),
         "KmsKeyArn": Prop(
-            response_path="KMSKeyArn", write=_FUNCTION_CONFIGURATION, request_path="KMSKeyArn", unset=""
+            response_path="KMSKeyArn",
+            dependent_actions=(*KEY_GRANT, "kms:Encrypt"),
+            write=_FUNCTION_CONFIGURATION,
+            request_path="KMSKeyArn",
+            unset="",
         ),
         "Layers": Prop(
             pluck("Arn"),
             empty=[],
             kind=ComparisonKind.ORDERED,
             never_defaulted=True,
+            dependent_actions=("lambda:GetLayerVersion",),
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             warn="the deployed code may be incompatible with these layers",
@@ -278,6 +288,7 @@ FUNCTION = ParentType(
         "VpcConfig": Prop(
             pick_with_defaults(_NO_VPC),
             empty=_NO_VPC,
+            dependent_actions=(*VPC_LOOKUPS, "ec2:GetSecurityGroupsForVpc"),
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset={"SubnetIds": [], "SecurityGroupIds": []},
