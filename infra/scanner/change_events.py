@@ -19,10 +19,10 @@ from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use
+from infra.iam.reads import get_resource_types
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
     get_changes_queue_name,
-    get_resource_types,
 )
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction

@@ -1,4 +1,4 @@
-"""Generate `POLICIES.md` from the example configuration. Run this module to update it."""
+"""Generate `docs/iam.md` from the example configuration. Run this module to update it."""
 
 from __future__ import annotations
 
@@ -45,7 +45,11 @@ def _format_statement(statement: dict[str, Any]) -> str:
     actions = _format_actions(statement.get("Action", []))
     if "NotAction" in statement:
         actions = f"all but {_format_actions(statement['NotAction'])}"
-    resources = ", ".join(f"`{_format_value(item)}`" for item in _to_list(statement["Resource"]))
+    resources = ", ".join(
+        f"`{_format_value(item)}`" for item in _to_list(statement.get("Resource") or statement["NotResource"])
+    )
+    if "NotResource" in statement:
+        resources = f"all but {resources}"
     condition = statement.get("Condition")
     condition_text = f", where `{_format_value(condition)}`" if condition else ""
     return f"{effect} {actions} on {resources}{condition_text}"

@@ -22,7 +22,13 @@ _MAX_ARN_KINDS: Final = 6
 _MAX_FALLBACK_FORMATS: Final = 2
 _IAM_SPECIAL_CHARS: Final = re.compile(r"[*?$]")
 
+_KINDS_WITH_GENERATED_IDS: Final = frozenset(
+    {"db-proxy", "db-proxy-endpoint", "network-interface", "queryloggingconfig", "target-group"}
+)
+"""ARN kinds whose id is not the physical id. Unless the state has the ARN, any id is allowed."""
+
 _TARGET_PROPERTIES: Final = {
+    "ec2": (("groupid",), "security-group/"),
     "lambda": (("functionname", "targetfunctionarn"), "function:"),
     "sns": (("topics", "topicarn"), ""),
     "sqs": (("queues",), ""),
@@ -61,7 +67,7 @@ def resolve_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
 
 
 def _find_target_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
-    """Return the queues, topics or functions that a policy, subscription or setting is attached to."""
+    """Return the resources that a policy, rule, subscription or setting is attached to."""
     service = action.partition(":")[0]
     names, resource = _TARGET_PROPERTIES.get(service, ((), ""))
     if _load_formats().get(action) != (f"arn:{{p}}:{service}:{{r}}:{{a}}:{resource}{{}}",):
@@ -160,13 +166,14 @@ def _get_primary_kinds(resource_type: str) -> frozenset[str]:
 def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
     """Yield values for a format's placeholders, from a property or the physical id."""
     variables = arn_format.count("{}")
-    if not variables:
+    if not variables or _get_arn_kind(arn_format) in _KINDS_WITH_GENERATED_IDS:
         yield ()
         return
     if not _matches_type_name(arn_format, record):
         values = _find_names_in_properties(arn_format, record)
         yield from ((name,) for name in values)
-        if values or ":iam:" in arn_format:
+        # A hosted zone's ARN has its id, which a record set may name only in its physical id.
+        if (values and ":route53:" not in arn_format) or ":iam:" in arn_format:
             return
     identifier = record.physical_id
     if identifier.startswith("arn:"):

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import GateError
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.approval.session_policy import ArnScope, build_grants, build_sessions
+from driftwarden.remediation.approval.resource_arns import ArnScope
+from driftwarden.remediation.approval.session_policy import build_grants, build_session_policy
 from driftwarden.remediation.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
+from driftwarden.remediation.write_permissions import is_read_action, uses_cloud_control
 from driftwarden.resources.registry import list_types
 
 SCOPE = ArnScope(partition="aws", region="eu-central-1", account="111122223333")
@@ -93,7 +94,9 @@ def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
         "IAM::Policy", "rights", properties={"Roles": ["worker"]}, observed={"Roles": ["other"]}
     )
     role = "arn:aws:iam::111122223333:role"
-    assert get_granted_arns(resource, "iam:PutRolePolicy") == (f"{role}/other", f"{role}/worker")
+    assert get_granted_arns(resource, "iam:PutRolePolicy") == tuple(
+        f"{role}/{name}" for name in ("*/other", "*/worker", "other", "worker")
+    )
     assert get_granted_arns(resource, "iam:PutUserPolicy") == ()
 
 
@@ -125,30 +128,22 @@ def test_pass_role_is_limited_to_referenced_roles() -> None:
 
 
 @pytest.mark.parametrize("spec", [item for item in list_types() if item.writes], ids=lambda spec: spec.name)
-def test_policy_of_every_type_fits_limit(spec: Any) -> None:
-    resource = ResourceState(logical_id="R", resource_type=spec.name, physical_id="x" * 120, properties={})
-    (session,) = build_sessions([resource], SCOPE)
-    assert len(session.policy) <= MAX_SESSION_POLICY_CHARS
-    assert {a for s in json.loads(session.policy)["Statement"] for a in _to_list(s["Action"])} <= set(
-        list_write_actions([spec.name])
+@pytest.mark.parametrize("provisioned_by", ["sdk", "cc-api"])
+def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None:
+    resource = ResourceState(
+        logical_id="R",
+        resource_type=spec.name,
+        physical_id="x" * 120,
+        properties={},
+        provisioned_by=provisioned_by,
     )
-
-
-def test_resources_are_packed_into_few_sessions() -> None:
-    resources = [
-        make_resource("SQS::Queue", f"https://sqs/1/queue-{n}", logical_id=f"Q{n}") for n in range(60)
-    ]
-    result = build_sessions(resources, SCOPE)
-    assert [name for session in result for name in session.logical_ids] == [f"Q{n}" for n in range(60)]
-    assert 1 < len(result) < 6
-    assert all(len(session.policy) <= MAX_SESSION_POLICY_CHARS for session in result)
+    assert len(build_session_policy(resource, SCOPE)) <= MAX_SESSION_POLICY_CHARS
+    if not uses_cloud_control(resource):
+        writes = {action for action in build_grants(resource, SCOPE) if not is_read_action(action)}
+        assert writes <= set(list_write_actions([spec.name]))
 
 
 def test_oversized_policy_is_rejected() -> None:
-    extra = [f"glue:Action{n}" for n in range(200)]
-    with pytest.raises(GateError, match="the limit is 2048"):
-        build_sessions([make_resource("Glue::Job", "job")], SCOPE, extra_actions=extra)
-
-
-def _to_list(value: Any) -> list[str]:
-    return value if isinstance(value, list) else [value]
+    extra = [f"service{n}:Update" for n in range(200)]
+    with pytest.raises(UpdateFailed, match="the limit is 2048"):
+        build_session_policy(make_resource("Glue::Job", "job"), SCOPE, extra_actions=extra)

@@ -1,0 +1,32 @@
+// Evaluate requests with iam-simulate. Reads {policy, requests} from stdin and prints one decision each.
+const { runSimulation, runUnsafeSimulation } = require("@cloud-copilot/iam-simulate");
+
+function buildSimulation(policy, { action, resource, account, context }) {
+  return {
+    request: {
+      principal: `arn:aws:iam::${account}:role/simulated`,
+      action,
+      resource: { resource, accountId: account },
+      contextVariables: context,
+    },
+    identityPolicies: [{ name: "policy", policy }],
+    serviceControlPolicies: [],
+    resourceControlPolicies: [],
+  };
+}
+
+async function decide(policy, request) {
+  if (request.session) {
+    // Unlike the faster "unsafe" engine, this one checks the ARN against the action's resource types.
+    const result = await runSimulation(buildSimulation(JSON.parse(request.session), request), {});
+    const decision = result.overallResult ?? result.errors.message;
+    if (decision === "must.use.wildcard") return decide(policy, { ...request, resource: "*" });
+    if (decision !== "Allowed") return decision;
+  }
+  return runUnsafeSimulation(buildSimulation(policy, request), {});
+}
+
+const { policy, requests } = JSON.parse(require("fs").readFileSync(0, "utf8"));
+Promise.all(requests.map((request) => decide(policy, request))).then((decisions) =>
+  console.log(JSON.stringify(decisions)),
+);

@@ -1,0 +1,234 @@
+"""Evaluate the synthesized roles, together with session policies, against the requests of each type."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.approval.resource_arns import ArnScope
+from driftwarden.remediation.approval.session_policy import build_session_policy
+from driftwarden.remediation.permissions import (
+    list_default_types,
+    list_read_actions,
+    list_removal_actions,
+    list_update_read_actions,
+    list_write_actions,
+)
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.registry import list_types
+from driftwarden.resources.schema.store import list_known_types
+from tests.infra.conftest import synthesize
+from tests.infra.simulator import (
+    ACCOUNT,
+    ALLOWED,
+    EXPLICITLY_DENIED,
+    REGION,
+    WRONG_RESOURCE_TYPE,
+    Request,
+    SimulatedRole,
+)
+from tests.infra.update_targets import TARGETS, arn, target
+from tests.support.workers import build_once
+
+SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
+ROLE = arn("iam:role/service-role/worker")
+EXTRA = ["iam:PassRole", "lambda:UpdateAlias"]
+REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}']"
+CONFIG = f"""
+[defaults]
+deployment = "Driftwarden-staging"
+scanner_stacks = 1
+[[stacks]]
+name = "Default"
+region = "{REGION}"
+watch_events = true
+{REVERTS}
+[[stacks]]
+name = "Configured"
+region = "us-gov-east-1"
+resource_types = ["AWS::IAM::Role"]
+extra_read_actions = ["ssm:GetParameter"]
+secrets = ["{arn("ssm:parameter/listed")}", "{arn("secretsmanager:secret:listed")}"]
+secret_kms_key_arns = ["{arn("kms:key/listed")}"]
+[[stacks]]
+name = "Member"
+region = "{REGION}"
+role_arn = "{arn("iam:role/driftwarden-reader")}"
+revert_role_arn = "{arn("iam:role/driftwarden-reverter")}"
+extra_read_actions = ["glue:GetPartitions"]
+{REVERTS}
+[[fleets]]
+name = "all"
+extra_read_actions = ["glue:GetPartitions"]
+"""
+READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "driftwardenreverter")
+WRITERS = ("GateWriter", "driftwardenreverter")
+
+
+@pytest.fixture(scope="module")
+def assembly(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    def make(folder: Path) -> None:
+        folder.with_suffix(".toml").write_text(CONFIG)
+        synthesize(folder.with_suffix(".toml"), folder)
+
+    return build_once(tmp_path_factory, "simulated", make)
+
+
+def build_request(action: str, resource: str = "*", session: str = "") -> Request:
+    is_global = action.startswith(("iam:", "route53:", "cloudfront:"))
+    return Request(action, resource, "us-east-1" if is_global else REGION, session=session)
+
+
+def decrypt_parameter(name: str) -> Request:
+    context = {"kms:EncryptionContext:PARAMETER_ARN": arn(f"ssm:parameter/{name}")}
+    return Request("kms:Decrypt", arn("kms:key/default"), context=context)
+
+
+def get_session(record: ResourceState) -> str:
+    return build_session_policy(record, SCOPE, EXTRA)
+
+
+@pytest.mark.parametrize("role", READERS)
+def test_default_roles_read_every_type(assembly: Path, role: str) -> None:
+    # The roles get the same policies, so the whole registry is checked against one of them.
+    sample = ["AWS::SSM::Parameter", "AWS::Lambda::Alias", "AWS::Cognito::UserPoolClient", "AWS::XRay::Group"]
+    actions = {*list_read_actions(list_known_types() if role == READERS[0] else sample)}
+    actions.discard("s3express:CreateSession")  # Opt-in, because the session can read objects.
+    assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+
+
+@pytest.mark.parametrize("role", sorted({*READERS, *WRITERS}))
+def test_default_roles_cannot_read_secrets_or_data(assembly: Path, role: str) -> None:
+    requests = [
+        Request("secretsmanager:GetSecretValue", arn("secretsmanager:secret:db-AbCdEf")),
+        Request(
+            "kms:Decrypt", arn("kms:key/1"), context={"kms:ViaService": f"lambda.{REGION}.amazonaws.com"}
+        ),
+        Request("s3express:CreateSession", context={"s3express:SessionMode": "ReadOnly"}),
+        *(Request(f"s3:{name}", arn("s3:invoices/1.pdf")) for name in ("GetObject", "GetObjectVersion")),
+        *(
+            Request(f"dynamodb:{name}", arn("dynamodb:table/orders"))
+            for name in ("GetItem", "BatchGetItem", "Query", "Scan", "PartiQLSelect", "GetRecords")
+        ),
+        *map(
+            Request,
+            ("sqs:ReceiveMessage", "kinesis:GetRecords", "logs:GetLogEvents", "s3vectors:ListVectors"),
+        ),
+        *map(Request, ("athena:GetQueryResults", "cognito-idp:ListUsers", "ecr:BatchGetImage")),
+        Request("states:DescribeExecution", arn("states:execution:orders:1")),
+    ]
+    secure_string, *decisions = SimulatedRole(assembly, role).decide(decrypt_parameter("db"), *requests)
+    assert secure_string == EXPLICITLY_DENIED, "the aws/ssm key admits every principal that is not denied"
+    assert [r.action for r, decision in zip(requests, decisions, strict=True) if decision == ALLOWED] == []
+
+
+def test_configured_reads_are_granted(assembly: Path) -> None:
+    *granted, listed, unlisted = SimulatedRole(assembly, "ScanConfigured").decide(
+        Request("ssm:GetParameter", arn("ssm:parameter/any"), "us-gov-east-1"),
+        Request("secretsmanager:GetSecretValue", arn("secretsmanager:secret:listed-AbCdEf")),
+        Request("kms:Decrypt", arn("kms:key/listed"), context={"kms:ViaService": "lambda.x.amazonaws.com"}),
+        decrypt_parameter("listed"),
+        decrypt_parameter("other"),
+    )
+    assert set(granted) == {ALLOWED}
+    assert listed != unlisted == EXPLICITLY_DENIED
+
+
+@pytest.mark.parametrize("role", ["Reader", "driftwardenreader"])
+def test_fleets_and_member_accounts_get_extra_read_actions(assembly: Path, role: str) -> None:
+    assert SimulatedRole(assembly, role).decide(Request("glue:GetPartitions")) == [ALLOWED]
+
+
+def test_iam_is_read_in_the_global_region_of_the_partition(assembly: Path) -> None:
+    request = Request("iam:GetRole", ROLE, "us-gov-west-1")
+    assert SimulatedRole(assembly, "ScanConfigured").decide(request) == [ALLOWED]
+
+
+def test_only_replicas_are_read_in_other_regions(assembly: Path) -> None:
+    requests = (
+        Request(action, region="ap-south-1") for action in ("dynamodb:DescribeTable", "ec2:DescribeVpcs")
+    )
+    assert SimulatedRole(assembly, "ScanDefault").list_denied(requests) == ["ec2:DescribeVpcs"]
+
+
+@pytest.mark.parametrize("role", ["GateExecutor", "driftwardenreverter"])
+def test_executor_can_make_the_reads_of_an_update(assembly: Path, role: str) -> None:
+    actions = list_update_read_actions(list_default_types())
+    assert "cloudformation:GetResourceRequestStatus" in actions
+    assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+
+
+def test_every_type_with_update_calls_has_a_target() -> None:
+    updatable = {spec.name for spec in list_types() if spec.writes and CLOUD_CONTROL_WRITE not in spec.writes}
+    assert {record.resource_type for record, _ in TARGETS} == updatable
+
+
+@pytest.mark.parametrize("role", WRITERS)
+def test_role_and_session_allow_every_update(assembly: Path, role: str) -> None:
+    requests = [
+        (record.resource_type, build_request(action, resource, session))
+        for record, arns in TARGETS
+        for session in [get_session(record)]
+        for action in {*list_write_actions([record.resource_type])}
+        - list_update_read_actions([record.resource_type])
+        for resource in arns
+    ]
+    results = SimulatedRole(assembly, role).decide(*(request for _, request in requests))
+    decisions = defaultdict(set)
+    for (name, request), decision in zip(requests, results, strict=True):
+        decisions[name, request.action].add(decision)
+    assert {
+        key: found for key, found in decisions.items() if found - {WRONG_RESOURCE_TYPE} != {ALLOWED}
+    } == {}
+
+
+@pytest.mark.parametrize("role", WRITERS)
+def test_role_allows_removing_every_child(assembly: Path, role: str) -> None:
+    actions = list_removal_actions(spec.name for spec in list_types())
+    assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+
+
+@pytest.mark.parametrize("role", WRITERS)
+def test_sessions_allow_dependent_and_handler_actions(assembly: Path, role: str) -> None:
+    function = get_session(target("Lambda::Function", "f", Role=ROLE).record)
+    queue = get_session(replace(target("SQS::Queue", "https://sqs/1/a").record, provisioned_by="cc-api"))
+    alias = get_session(target("Lambda::Alias", None, "lambda:function:f:live").record)
+    to_lambda = {"iam:PassedToService": "lambda.amazonaws.com"}
+    allowed = [
+        Request("iam:PassRole", ROLE, context=to_lambda, session=function),
+        *(Request(f"ec2:Describe{name}", session=function) for name in ("Vpcs", "Subnets", "SecurityGroups")),
+        Request("lambda:GetLayerVersion", arn("lambda:layer:a:1"), session=function),
+        Request("cloudformation:UpdateResource", session=queue),
+        *(Request(f"sqs:{verb}QueueAttributes", arn("sqs:a"), session=queue) for verb in ("Get", "Set")),
+        Request("lambda:UpdateAlias", arn("lambda:function:f"), session=alias),
+    ]
+    denied = [
+        Request("iam:PassRole", arn("iam:role/admin"), context=to_lambda, session=function),
+        Request("lambda:UpdateFunctionConfiguration", arn("lambda:function:f2"), session=function),
+        Request("sqs:SetQueueAttributes", arn("sqs:b"), session=queue),
+    ]
+    decisions = SimulatedRole(assembly, role).decide(*allowed, *denied)
+    assert decisions == [ALLOWED] * len(allowed) + ["ImplicitlyDenied"] * len(denied)
+
+
+def test_extra_writes_apply_only_in_the_configured_member_account(assembly: Path) -> None:
+    role = SimulatedRole(assembly, "driftwardenreverter", account="999999999999")
+    assert role.decide(Request("lambda:UpdateAlias")) != [ALLOWED]
+
+
+def test_grants_and_denies_match_truncated_names(assembly: Path) -> None:
+    scanner = arn("lambda:function:Driftwarden-staging-scann-ScanDefaulteucentral1Fun-1GRP3N0TVA1LD")
+    log = arn("logs:log-group:/aws/vendedlogs/states/DriftwardenstagingGate1A2B3C4D-RunLog")
+    assert SimulatedRole(assembly, "ChangesWatcher").decide(Request("lambda:InvokeFunction", scanner)) == [
+        ALLOWED
+    ]
+    decisions = SimulatedRole(assembly, "GateWriter").decide(
+        Request("lambda:UpdateFunctionConfiguration", scanner),
+        Request("logs:PutRetentionPolicy", log),
+        Request("s3:PutObject", arn("s3:own-resource/accounts/1.json")),
+    )
+    assert set(decisions) == {EXPLICITLY_DENIED}
