@@ -1,4 +1,4 @@
-"""Check that a deployed fleet and `drift --all` agree on the edited frozen cloud."""
+"""Check that a deployed fleet and `drift --all` agree on the edited frozen cloud, and may read it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import Emulator
+from tests.e2e.emulator import ACCOUNT, Emulator
 from tests.e2e.test_fleet import run_fleet
 from tests.recordings.test_recorded_cases import GOLDEN
 
@@ -20,9 +20,9 @@ pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases 
 
 
 @pytest.fixture
-def frozen() -> Iterator[Emulator]:
-    """Start the frozen cloud and apply edit set a."""
-    emulator = Emulator(enforce_iam=False)
+def frozen(request: pytest.FixtureRequest) -> Iterator[Emulator]:
+    """Start the frozen cloud and apply edit set a. An indirect parameter of True enforces IAM."""
+    emulator = Emulator(enforce_iam=getattr(request, "param", False))
     runpy.run_path(str(GOLDEN / "cloud.py"))["thaw"](emulator.folder, emulator.port, None)
     emulator.settings |= {
         "PERSIST_STATE": "1",
@@ -36,10 +36,10 @@ def frozen() -> Iterator[Emulator]:
         yield emulator
 
 
-def scan_with_cli(emulator: Emulator) -> list[dict[str, Any]]:
+def scan_with_cli(emulator: Emulator, *options: str) -> list[dict[str, Any]]:
     """Return the CLI's reports with the settings of a deployed scanner."""
     result = subprocess.run(
-        ["driftwarden", "drift", "--all", "--json", "--undeclared", "drift"],
+        ["driftwarden", "drift", "--all", "--json", "--undeclared", "drift", *options],
         env=emulator.environment,
         capture_output=True,
         text=True,
@@ -58,3 +58,29 @@ def test_fleet_reports_match_the_cli(benchmark: Any, frozen: Emulator) -> None:
     assert len(expected) > 100
     assert sum(bool(item["drifted"]) for item in expected) > 50
     assert [item["stack"] for item, actual in zip(expected, found, strict=True) if item != actual] == []
+
+
+@pytest.mark.parametrize("frozen", [True], indirect=True)
+def test_default_roles_are_denied_only_secret_values(benchmark: Any, frozen: Emulator) -> None:
+    deployment = Deployment(frozen)
+    deployment.deploy()
+    run = benchmark.pedantic(lambda: run_fleet(frozen), rounds=1, iterations=1)
+    assert run["status"] == "SUCCEEDED", run
+
+    # The CLI borrows the role of a stack that has no read settings, to scan every stack of its region.
+    role = frozen.client("lambda").get_function_configuration(
+        FunctionName=deployment.find_scanner("Network")
+    )["Role"]
+    trust = {
+        "Effect": "Allow",
+        "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"},
+        "Action": "sts:AssumeRole",
+    }
+    frozen.client("iam").update_assume_role_policy(
+        RoleName=role.rpartition("/")[2],
+        PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [trust]}),
+    )
+    assert len(scan_with_cli(frozen, "--role-arn", role)) > 100
+
+    denials = frozen.take_denials()
+    assert [denial for denial in denials if not denial.action.endswith("GetSecretValue")] == []

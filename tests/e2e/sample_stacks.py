@@ -140,6 +140,8 @@ def _build_shop(stack: Stack, client: Callable[[str], Any]) -> None:
     topic = client("sns").create_topic(Name="shop-events")["TopicArn"]
     stack.add("Events", "AWS::SNS::Topic", topic, {"TopicName": "shop-events"})
     client("s3").create_bucket(Bucket="shop-invoices")
+    # Block Public Access is on by default and would reject the public policy that an edit adds.
+    client("s3").delete_public_access_block(Bucket="shop-invoices")
     versioning = {"Status": "Enabled"}
     client("s3").put_bucket_versioning(Bucket="shop-invoices", VersioningConfiguration=versioning)
     stack.add(

@@ -18,7 +18,11 @@ function buildSimulation(policy, { action, resource, account, context }) {
 async function decide(policy, request) {
   if (request.session) {
     // Unlike the faster "unsafe" engine, this one checks the ARN against the action's resource types.
-    const result = await runSimulation(buildSimulation(JSON.parse(request.session), request), {});
+    const simulation = buildSimulation(JSON.parse(request.session), request);
+    // The simulator's data lacks the resource types of HTTP APIs.
+    const result = request.action.startsWith("apigateway:")
+      ? { overallResult: runUnsafeSimulation(simulation, {}) }
+      : await runSimulation(simulation, {});
     const decision = result.overallResult ?? result.errors.message;
     if (decision === "must.use.wildcard") return decide(policy, { ...request, resource: "*" });
     if (decision !== "Allowed") return decision;
