@@ -35,7 +35,6 @@ from infra.iam.principals import create_service_principal
 from infra.iam.reads import READ_JUSTIFICATIONS, create_shared_read_policies
 from infra.iam.revert import describe_grants
 from infra.iam.scanner import (
-    NESTED_STACK_JUSTIFICATION,
     STATE_JUSTIFICATION,
     get_state_arns,
     get_state_bucket_name,
@@ -390,9 +389,12 @@ class ApprovalWorkflow(Construct):
             approval_iam.CALLER_LOOKUP_JUSTIFICATION | READ_JUSTIFICATIONS | XRAY_JUSTIFICATION,
         )
         local_stacks = [watched for watched in self._stacks if not watched.role_arn]
+        suppress_wildcard_arns(
+            self.executor.role,
+            "The patterns cover only locks: those of nested stacks, or of more stacks than a role can list.",
+            *(arn for arn in approval_iam.list_lock_arns(local_stacks, self._shared.defaults) if "*" in arn),
+        )
         for watched in local_stacks:
-            _, nested_locks = approval_iam.get_lock_arns(watched, self._shared.defaults)
-            suppress_wildcard_arns(self.executor.role, NESTED_STACK_JUSTIFICATION, nested_locks)
             records = get_state_arns(watched, self._shared.defaults)
             for function in (self.planner, self.executor):
                 suppress_wildcard_arns(function.role, STATE_JUSTIFICATION, *records)

@@ -14,6 +14,9 @@ from infra.iam.reads import build_read_denies
 from infra.iam.scanner import build_scanner_statements, get_state_bucket_name
 from infra.iam.statements import compact_statements
 
+_MAX_NAMED_LOCKS = 25
+"""With more stacks, their lock ARNs would not fit next to the read policies in the executor's role."""
+
 TASK_TOKEN_JUSTIFICATION = {
     "SendTaskSuccess": "The action has no resource-level permissions. Only this role can read task tokens."
 }
@@ -167,28 +170,31 @@ def build_lock_statements(
     stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
 ) -> Iterator[iam.PolicyStatement]:
     """Allow locking the stacks, or assuming the revert role for stacks in other accounts."""
-    statements = (statement for watched in stacks for statement in _allow_stack_lock(watched, defaults))
+    statements = [statement for watched in stacks for statement in _allow_state_access(watched, defaults)]
+    if locks := list_lock_arns(stacks, defaults):
+        statements.append(_allow(["s3:PutObject", "s3:DeleteObject"], locks))
     yield from compact_statements(statements, "Lock")
 
 
-def _allow_stack_lock(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
+def list_lock_arns(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> list[str]:
+    """Return the S3 ARN patterns of the cdkd locks of the stacks in this account and their nested stacks."""
+    local = [watched for watched in stacks if not watched.role_arn]
+    arns = (
+        f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched, defaults)}/"
+        f"{watched.state_prefix or defaults.state_prefix}/{name}/{watched.region}/lock.json"
+        for watched in local
+        for name in ((watched.name, f"{watched.name}~*") if len(local) <= _MAX_NAMED_LOCKS else ("*",))
+    )
+    return list(dict.fromkeys(arns))
+
+
+def _allow_state_access(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
     if watched.role_arn:
         yield _allow(["sts:AssumeRole"], [str(watched.revert_role_arn)])
         return
-    yield _allow(["s3:PutObject", "s3:DeleteObject"], get_lock_arns(watched, defaults))
     key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3")
-
-
-def get_lock_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[str]:
-    """Return the S3 ARN of the stack's cdkd lock, and the pattern for those of its nested stacks."""
-    prefix = watched.state_prefix or defaults.state_prefix
-    bucket = get_state_bucket_name(watched, defaults)
-    return [
-        f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}/{prefix}/{name}/{watched.region}/lock.json"
-        for name in (watched.name, f"{watched.name}~*")
-    ]
 
 
 def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:

@@ -44,9 +44,10 @@ _SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
     {
         *("bedrock-agentcore", "cloudformation", "cognito-identity", "cognito-idp", "identitystore"),
         *("profile", "qbusiness", "s3", "s3vectors", "ses", "ssm", "states"),
+        *("aidevops", "connect", "securityagent", "storagegateway"),
     }
 )
-"""Services with Describe or List actions that return records, messages or user data. They get no wildcard."""
+"""No wildcards: some Describe or List actions of these services return credentials or user data."""
 
 
 def uses_default_read_policy(watched: WatchedStack) -> bool:

@@ -39,7 +39,7 @@ def check_quotas(assembly: Path) -> None:
     Raises:
         ConfigurationError: A quota is exceeded. The message has one line per violation.
     """
-    templates = {path: json.loads(path.read_text()) for path in sorted(assembly.glob("*.template.json"))}
+    templates = {path: json.loads(path.read_text()) for path in sorted(assembly.rglob("*.template.json"))}
     violations = [
         violation for path, template in templates.items() for violation in _find_violations(path, template)
     ]
@@ -125,7 +125,8 @@ def _replace_intrinsics(value: Any) -> Any:
 
 def _count_managed_policies(template: dict[str, Any]) -> Counter[str]:
     usage: Counter[str] = Counter()
-    for resource in template.get("Resources", {}).values():
+    for name, resource in template.get("Resources", {}).items():
+        usage[name] += len(resource.get("Properties", {}).get("ManagedPolicyArns", ()))
         if resource["Type"] == "AWS::IAM::ManagedPolicy":
             usage.update(role["Ref"] for role in resource["Properties"].get("Roles", []) if "Ref" in role)
     return usage

@@ -42,7 +42,9 @@ class ProgressPrinter:
 def main() -> int:
     """Run the demonstration; answers the exit status."""
     progress = ProgressPrinter()
-    progress.print_step("Starting an AWS emulator on this machine (MiniStack; nothing leaves this machine)")
+    progress.print_step(
+        "Starting an AWS emulator on this machine (MiniStack, IAM enforced; nothing leaves this machine)"
+    )
     with Emulator() as emulator:
         progress.print_detail(f"it answers at {emulator.endpoint}")
         return _show(emulator, progress)

@@ -1,6 +1,11 @@
 // Evaluate requests with iam-simulate. Reads {policy, requests} from stdin and prints one decision each.
 const { runSimulation, runUnsafeSimulation } = require("@cloud-copilot/iam-simulate");
 
+function buildKeyPolicy(account) {
+  const Principal = { AWS: `arn:aws:iam::${account}:root` };
+  return { Version: "2012-10-17", Statement: [{ Effect: "Allow", Principal, Action: "kms:*", Resource: "*" }] };
+}
+
 function buildSimulation(policy, { action, resource, account, context }) {
   return {
     request: {
@@ -10,6 +15,8 @@ function buildSimulation(policy, { action, resource, account, context }) {
       contextVariables: context,
     },
     identityPolicies: [{ name: "policy", policy }],
+    // KMS consults IAM policies only if the key policy delegates to the account, as the default one does.
+    resourcePolicy: /:kms:.*:key\//.test(resource) ? buildKeyPolicy(account) : undefined,
     serviceControlPolicies: [],
     resourceControlPolicies: [],
   };
@@ -19,8 +26,8 @@ async function decide(policy, request) {
   if (request.session) {
     // Unlike the faster "unsafe" engine, this one checks the ARN against the action's resource types.
     const simulation = buildSimulation(JSON.parse(request.session), request);
-    // The simulator's data lacks the resource types of HTTP APIs.
-    const result = request.action.startsWith("apigateway:")
+    // The simulator's resource types are incomplete or ambiguous for these actions.
+    const result = /^apigateway:|^(appsync|elasticloadbalancing):.*tag/i.test(request.action)
       ? { overallResult: runUnsafeSimulation(simulation, {}) }
       : await runSimulation(simulation, {});
     const decision = result.overallResult ?? result.errors.message;

@@ -70,7 +70,7 @@ def test_only_drifted_field_is_sent(
 ) -> None:
     ((operation, params),) = machine.assert_round_trip(lambda: machine.update(**edited), expect)
     assert operation == "UpdateStateMachine"
-    assert set(params) == {"stateMachineArn", "roleArn", *edited}
+    assert set(params) == {"stateMachineArn", "roleArn" if "roleArn" in edited else "definition", *edited}
 
 
 def test_definition_is_reverted_with_warning(machine: StateMachineFixture) -> None:
@@ -262,4 +262,4 @@ LIVE_RESPONSES = {
 )
 def test_configuration_is_sent_in_api_format(desired: dict[str, Any], field: str, value: Any) -> None:
     ((_, params),) = capture_writes(RECORD, LIVE_RESPONSES, desired)
-    assert params == {"stateMachineArn": ARN, "roleArn": ROLE, field: value}
+    assert params == {"stateMachineArn": ARN, "definition": json.dumps(DEFINITION), field: value}

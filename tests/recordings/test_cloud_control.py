@@ -73,7 +73,7 @@ def test_denied_read_names_action_and_is_never_deletion(responses: StubResponses
     result = _read(WORKSPACE, "cc-api")
     assert isinstance(result, ReadFailure)
     assert result.action == "cloudformation:GetResource"
-    assert "Grant cloudformation:GetResource" in result.reason
+    assert '"aps:DescribeWorkspace"' in result.reason
 
 
 @pytest.mark.parametrize(

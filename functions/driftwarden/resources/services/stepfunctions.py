@@ -35,6 +35,7 @@ def _convert_tracing(enabled: Any) -> dict[str, Any]:
 
 # UpdateStateMachine requires a definition or a role. Sending the unchanged role would need iam:PassRole.
 _STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "definition": "{main.definition}"})
+_ROLE = Write("UpdateStateMachine", {"stateMachineArn": "{id}"})
 _TAGS = TagWrite(
     "TagResource",
     "UntagResource",
@@ -104,7 +105,7 @@ STATE_MACHINE = ResourceType(
             unset={"Level": "OFF", "IncludeExecutionData": False, "Destinations": []},
         ),
         "LoggingConfiguration.IncludeExecutionData": Prop(default=False, evidence=UNDOCUMENTED),
-        "RoleArn": Prop(write=_STATE_MACHINE),
+        "RoleArn": Prop(write=_ROLE),
         "StateMachineName": Prop(response_path="name"),
         "StateMachineType": Prop(
             response_path="type", default="STANDARD", evidence="CreateStateMachine reference"
@@ -119,7 +120,7 @@ STATE_MACHINE = ResourceType(
             serialize=lambda value: value["Enabled"],
         ),
     },
-    writes=(_STATE_MACHINE, _TAGS),
+    writes=(_ROLE, _STATE_MACHINE, _TAGS),
 )
 
 TYPES = (STATE_MACHINE,)

@@ -1,0 +1,101 @@
+"""Advice on a denial gives a configuration line that is valid and names what was denied."""
+
+from __future__ import annotations
+
+import tomllib
+from typing import Any
+
+import pytest
+from botocore.exceptions import ClientError
+
+from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.permissions import list_read_actions
+from driftwarden.resources.schema.store import list_known_types
+from driftwarden.resources.spec.types import Call
+from driftwarden.scan.read.context import _wrap_client_error
+from driftwarden.secrets.fetch import SecretSource, _describe_error
+from infra.config.models import ScheduledFleet, WatchedStack
+
+DENIED = "User: arn:aws:sts::111122223333:assumed-role/scan/x is not authorized to perform:"
+KEY = "arn:aws:kms:us-east-1:111122223333:key/1"
+SECRET = "arn:aws:secretsmanager:us-east-1:111122223333:secret:db"
+PARAMETER = "arn:aws:ssm:us-east-1:111122223333:parameter/db"
+
+
+def parse_settings(advice: str) -> dict[str, Any]:
+    return tomllib.loads("\n".join(advice.split("`")[1::2]))
+
+
+def parse_read_settings(advice: str) -> dict[str, Any]:
+    """Return the advised settings, after checking that every kind of table accepts them."""
+    settings = parse_settings(advice)
+    for role in (None, "arn:aws:iam::111122223333:role/driftwarden-reader"):
+        WatchedStack(name="Shop", region="us-east-1", role_arn=role, **settings)
+    ScheduledFleet(name="all", **settings)
+    return settings
+
+
+@pytest.mark.parametrize(
+    ("code", "message", "expected"),
+    [
+        ("GeneralServiceException", f"{DENIED} SNS:ListTopics", {"extra_read_actions": ["sns:ListTopics"]}),
+        (
+            "AccessDeniedException",
+            f"{DENIED} kms:Decrypt on resource: {KEY}.",
+            {"secret_kms_key_arns": [KEY]},
+        ),
+        ("AccessDeniedException", f"{DENIED} a:GetB with an explicit deny in a service control policy", {}),
+        (
+            "AccessDeniedException",
+            "Access denied",
+            {"extra_read_actions": ["lambda:GetAlias", "lambda:GetProvisionedConcurrencyConfig"]},
+        ),
+    ],
+)
+def test_denied_cloud_control_read_names_the_action_of_the_handler(
+    code: str, message: str, expected: dict[str, Any]
+) -> None:
+    record = ResourceState(logical_id="A", resource_type="AWS::Lambda::Alias", physical_id="a", properties={})
+    error = ClientError({"Error": {"Code": code, "Message": message}}, "GetResource")
+    advice = str(_wrap_client_error(error, "cloudcontrol", Call("GetResource"), code, record))
+    assert parse_read_settings(advice) == expected
+
+
+def test_every_read_action_can_be_configured() -> None:
+    actions = list(list_read_actions(list_known_types()))
+    assert parse_read_settings(advise_on_denied_read(actions, "")) == {"extra_read_actions": actions}
+
+
+@pytest.mark.parametrize(
+    ("service", "message", "expected"),
+    [
+        ("secretsmanager", "secretsmanager:GetSecretValue on resource: db", {"secrets": [SECRET]}),
+        ("ssm", f"kms:Decrypt on resource: {KEY} with an explicit deny", {"secrets": [PARAMETER]}),
+        ("ssm", f"kms:Decrypt on resource: {KEY}", {"secret_kms_key_arns": [KEY]}),
+    ],
+)
+def test_denied_reference_names_the_secret_or_its_key(
+    service: str, message: str, expected: dict[str, Any]
+) -> None:
+    advice = _describe_error(SecretSource(service, "us-east-1", "db"), "AccessDenied", f"{DENIED} {message}")
+    assert parse_read_settings(advice) == expected
+
+
+def test_denied_write_names_the_dependent_action() -> None:
+    role = "arn:aws:iam::111122223333:role/worker"
+    advice = advise_on_denied_write("events:PutRule", f"{DENIED} iam:PassRole on resource: {role} because")
+    assert parse_settings(advice) == {"extra_write_actions": ["iam:PassRole"], "pass_roles": [role]}
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"extra_read_actions": ["secretsmanager:GetSecretValue"]},
+        {"role_arn": "arn:aws:iam::111122223333:role/custom", "secrets": [SECRET]},
+        {"role_arn": "arn:aws:iam::111122223333:role/driftwarden-reader", "batch_reads": False},
+    ],
+)
+def test_settings_that_cannot_take_effect_are_refused(settings: dict[str, Any]) -> None:
+    with pytest.raises(ValueError, match=r"every secret|not used with role_arn"):
+        WatchedStack(name="Shop", region="us-east-1", **settings)
