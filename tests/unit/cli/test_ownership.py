@@ -241,3 +241,27 @@ def test_ignored_undeclared_values_read_no_other_stack(
     parent.attach(1)
     monkeypatch.delattr("driftwarden.state.bucket.StateBucket.list_etags")
     assert run("drift", "Shop", "--undeclared", "ignore").status == 0
+
+
+@pytest.mark.parametrize("declares_rules", [True, False])
+def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner, declares_rules: bool) -> None:
+    parent = create_security_group()
+    rule = parent.attach(5432)["properties"]
+    del rule["Description"]
+    ec2 = boto3.client("ec2")
+    if not declares_rules:
+        ec2.revoke_security_group_ingress(**rule | parent.row["properties"].pop("SecurityGroupIngress")[0])
+    parent.deploy(run)
+    ec2.revoke_security_group_ingress(**rule)
+    run(*REVERT)
+    assert "5432" not in str(parent.read())
+
+
+def test_captured_rule_of_another_stack_is_no_template_mismatch(run: CliRunner) -> None:
+    parent = create_security_group()
+    put_state("Billing", {"Rule": parent.attach(5432)})
+    parent.deploy(run)
+    assert run("drift", "Shop", "--strict").status == 0
+    put_state("Billing", {}, body=b"{")
+    assert run(*REVERT, "--strict").status == 2
+    assert "5432" in str(parent.read())
