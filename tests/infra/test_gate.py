@@ -275,9 +275,9 @@ class TestRoles:
             for s in example.get_allow_statements("GateExecutor")
             if "s3:DeleteObject" in to_list(s["Action"])
         )
-        if isinstance(locking["Resource"], list):
-            pytest.fail("one stack allows reverts, so there is one place to lock")
-        assert "/cdkd/Shop/eu-central-1/lock.json" in json.dumps(locking["Resource"])
+        own, nested = sorted(map(json.dumps, locking["Resource"]))
+        assert "/cdkd/Shop/eu-central-1/lock.json" in own
+        assert "/cdkd/Shop~*/eu-central-1/lock.json" in nested
 
     def test_only_recorder_accesses_task_tokens(self, example: SynthesizedApp) -> None:
         users = {

@@ -157,11 +157,15 @@ def test_writes_are_limited_to_own_stack_keys(example: SynthesizedApp) -> None:
         find_statement(policy, sid)["Resource"]
         for sid in ("WriteReports", "ManageScanLease", "UpdateHistoryAndSnapshot")
     ]
-    actual = {arn["Fn::Join"][1][1]: arn["Fn::Join"][1][2:] for arn in (*written[0], written[1], *written[2])}
-    own = {"Ref": "AWS::AccountId"}
-    histories = {f"/{kind}/": [own, "/eu-central-1/Shop/*"] for kind in ("reports", "pages")}
-    single = ("latest", "running", "findings", "memory", "names")
-    assert actual == histories | {f"/{kind}/": [own, "/eu-central-1/Shop.json"] for kind in single}
+    parts = [arn["Fn::Join"][1][1:] for resources in written for arn in resources]
+    assert all(account == {"Ref": "AWS::AccountId"} for _, account, _ in parts)
+    expected = [("reports", "/*"), ("pages", "/*"), ("memory", ".json.backup")]
+    expected += [(kind, ".json") for kind in ("latest", "running", "findings", "memory", "names")]
+    assert {(kind, key) for kind, _, key in parts} == {
+        (f"/{kind}/", f"/eu-central-1/{name}{suffix}")
+        for kind, suffix in expected
+        for name in ("Shop", "Shop~*")
+    }
 
 
 @pytest.mark.parametrize("stack", STACKS)

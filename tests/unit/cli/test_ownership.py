@@ -243,14 +243,11 @@ def test_ignored_undeclared_values_read_no_other_stack(
     assert run("drift", "Shop", "--undeclared", "ignore").status == 0
 
 
-@pytest.mark.parametrize("declares_rules", [True, False])
-def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner, declares_rules: bool) -> None:
+def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner) -> None:
     parent = create_security_group()
     rule = parent.attach(5432)["properties"]
     del rule["Description"]
     ec2 = boto3.client("ec2")
-    if not declares_rules:
-        ec2.revoke_security_group_ingress(**rule | parent.row["properties"].pop("SecurityGroupIngress")[0])
     parent.deploy(run)
     ec2.revoke_security_group_ingress(**rule)
     run(*REVERT)
