@@ -21,6 +21,7 @@ import pytest
 
 import driftwarden
 from driftwarden import read_back
+from driftwarden.cli.offline_compare import compare_lines
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from tests.support.cli import invoke_cli, use_fake_credentials
@@ -145,7 +146,9 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
     return actual
 
 
-@pytest.mark.parametrize("corpus", sorted(file.stem for file in CORPUS.glob("*.jsonl")))
+@pytest.mark.parametrize(
+    "corpus", [*sorted(file.stem for file in CORPUS.glob("*.jsonl")), "open/hidden-edits", "open/reported-4"]
+)
 def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     command = f"{DRIFTWARDEN} compare --jsonl"
     line = run_scorer(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)[-1]
@@ -199,3 +202,36 @@ def start_frozen_cloud(*edits: str | Path) -> Iterator[tuple[str, str]]:
         assert running.stdout
         endpoint, bucket = running.stdout.readline().split()
         yield endpoint, bucket
+
+
+EDITED_READBACKS = {
+    "AWS__IAM__ManagedPolicy.SharedUnionInventory",
+    "AWS__Lambda__Function.FreeFormEnvVar.drifted",
+    "AWS__Lambda__Function.Handler.drifted",
+    "AWS__S3__Bucket.CorpusBucket",
+}
+"""Cases without drift that contain a deliberate undeclared edit."""
+
+OMITTED_SIBLINGS = {
+    "AWS__AutoScaling__AutoScalingGroup.HuntAsg": ["LifecycleHookSpecificationList"],
+    "AWS__SNS__Topic.Alerts91F83244": ["Subscription"],
+    "AWS__SNS__Topic.BillingAlarmTopic": ["Subscription"],
+}
+"""Cases recorded without the resource that attaches the hook or subscription, so that it looks hand-made."""
+
+
+def test_untouched_readbacks_have_no_undeclared_values() -> None:
+    lines = [line for file in CORPUS.rglob("readbacks*.jsonl") for line in file.read_text().splitlines()]
+    results = list(
+        compare_lines(line for line in lines if json.loads(line)["expected"]["outcome"] == "clean")
+    )
+    assert [result["id"] for result in results if result["outcome"] in ("drifted", "error")] == []
+    alerts = {
+        result["id"]: [change["path"] for change in result["appeared"]]
+        for result in results
+        if result.get("appeared")
+    }
+    assert alerts.keys() >= EDITED_READBACKS
+    assert all(OMITTED_SIBLINGS.get(name) == alerts[name] for name in alerts.keys() - EDITED_READBACKS), (
+        alerts
+    )

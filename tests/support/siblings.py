@@ -109,6 +109,22 @@ SIBLING_CASES: Final[Mapping[str, SiblingCase]] = {
     **_build_policy_cases("Role"),
     **_build_policy_cases("User"),
     **_build_policy_cases("Group"),
+    "a device of an attached volume": SiblingCase(
+        "AWS::EC2::Instance", "BlockDeviceMappings", {"DeviceName": "/dev/sdf"}, None,
+        "AWS::EC2::VolumeAttachment", {"InstanceId": "subject", "Device": "/dev/sdf"},
+    ),
+    "an attached interface": SiblingCase(
+        "AWS::EC2::Instance", "NetworkInterfaces", {"NetworkInterfaceId": "eni-1"}, None,
+        "AWS::EC2::NetworkInterfaceAttachment", {"InstanceId": "subject", "NetworkInterfaceId": "eni-1"},
+    ),
+    "the attribute for federated users": SiblingCase(
+        "AWS::Cognito::UserPool", "Schema", {"Name": "identities"}, None,
+        "AWS::Cognito::UserPoolIdentityProvider", {"UserPoolId": "subject"},
+    ),
+    "a task in a Lattice target group": SiblingCase(
+        "AWS::VpcLattice::TargetGroup", "Targets", {"Id": "10.0.0.1"}, None,
+        "AWS::ECS::Service", {"VpcLatticeConfigurations": [{"TargetGroupArn": "subject"}]},
+    ),
     "a user's group": SiblingCase(
         "AWS::IAM::User", "Groups", "readers", "admins",
         "AWS::IAM::UserToGroupAddition", {"GroupName": "readers", "Users": ["subject"]},
@@ -178,8 +194,8 @@ SIBLING_CASES: Final[Mapping[str, SiblingCase]] = {
     "a notified queue": _build_notification_case("Queue", "Queue", _QUEUE, "Queue"),
     "a notified topic": _build_notification_case("Topic", "Topic", _TOPIC, "Topic"),
     "the switch to the event bus": SiblingCase(
-        "AWS::S3::Bucket", "NotificationConfiguration.EventBridgeConfiguration",
-        {"EventBridgeEnabled": True}, None,
+        "AWS::S3::Bucket", "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled",
+        True, None,
         "Custom::S3BucketNotifications",
         {"BucketName": "subject", "NotificationConfiguration": {"EventBridgeConfiguration": {}}},
         single=True,

@@ -7,6 +7,11 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
+from driftwarden.compare.controllers import apply_controllers
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.ownership import apply_ownership
+from driftwarden.compare.undeclared import find_undeclared
+from driftwarden.compare.values import is_empty
 from driftwarden.core.model import ABSENT, Change, ResourceState
 
 
@@ -25,13 +30,10 @@ def compare(
         The drifted and undeclared values. Changes carry the original, unmasked values. A list that differs is
         reported whole, except for the elements that other stacks declare.
     """
+    record, baseline = apply_controllers(record, baseline, live, context)
     result = _compare_within_stack(record, baseline, live, context)
     if not (result.changes or result.undeclared):
         return result
-    # Imported lazily because most resources have no differences.
-    from driftwarden.compare.differ import ResourceDiffer
-    from driftwarden.compare.ownership import apply_ownership
-
     differ = ResourceDiffer.from_record(record, baseline, context)
     return apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
 
@@ -39,21 +41,15 @@ def compare(
 def _compare_within_stack(
     record: ResourceState, baseline: Mapping[str, Any], live: Mapping[str, Any], context: ComparisonContext
 ) -> ComparisonResult:
-    if baseline == live:
+    if baseline == live and record.properties.keys() <= live.keys():
         return ComparisonResult()
-    # Imported lazily because most resources have no differences.
-    from driftwarden.compare.differ import ResourceDiffer
-    from driftwarden.compare.undeclared import find_undeclared
-    from driftwarden.compare.values import is_empty
-
+    differ = ResourceDiffer.from_record(record, baseline, context)
     changes: list[Change] = []
     undeclared: list[Change] = []
-    differ: ResourceDiffer | None = None
     for key, state in baseline.items():
         aws = live.get(key, ABSENT)
         if state == aws:
             continue
-        differ = differ or ResourceDiffer.from_record(record, baseline, context)
         if aws is ABSENT:
             aws = differ.get_alternate_value(key, state, live)
         if record.observed is not None and key not in record.properties and is_empty(state):
@@ -61,10 +57,10 @@ def _compare_within_stack(
         else:
             changes.extend(differ.diff_property(key, state, aws))
     if record.observed is not None:
-        for key in (name for name in record.properties if name in live and name not in baseline):
-            differ = differ or ResourceDiffer.from_record(record, baseline, context)
-            changes.extend(differ.diff_unobserved(key, live[key]))
-    if not live.keys() <= baseline.keys() or record.observed is None:
-        differ = differ or ResourceDiffer.from_record(record, baseline, context)
-        undeclared.extend(find_undeclared(differ, live))
+        accepted = {acceptance.path[0] for acceptance in record.acceptances if acceptance.value is ABSENT}
+        removed = differ.root.rules.uncaptured - accepted
+        comparable = {*live, *removed} - baseline.keys()
+        for key in (name for name in record.properties if name in comparable):
+            changes.extend(differ.diff_unobserved(key, live.get(key, ABSENT)))
+    undeclared.extend(find_undeclared(differ, live))
     return ComparisonResult(changes=tuple(changes), undeclared=tuple(undeclared))

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare import siblings
+from driftwarden.compare.absence import is_equivalent_to_absent, is_required_scalar, is_unset
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.text import is_version_prefix
@@ -16,19 +17,18 @@ from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.lists import ListComparator
+from driftwarden.compare.objects import are_both_disabled, flatten_api_fields, selects_other_variant
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
+from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.compare.values import (
     ValueComparator,
-    has_enabled_false,
     is_canonically_equal,
-    is_disabled,
     is_empty,
     is_inactive_setting,
 )
-from driftwarden.core.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, Change, ResourceState
 from driftwarden.core.property_paths import is_within
-from driftwarden.resources.spec.tags import is_aws_managed_tag
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,6 +46,8 @@ class ResourceDiffer:
     values: ValueComparator
     observed: bool
     template: TemplateView
+    element: Any = None
+    """The baseline list element that is being compared, if any."""
 
     @classmethod
     def from_record(
@@ -113,12 +115,12 @@ class ResourceDiffer:
         if prop.create_only and aws in parts:
             return True
         prefixed = f"{self.context.stack}-{state}".lower() == aws.lower()
-        return bool(self.context.stack) and prefixed and (prop.create_only or prop.name.endswith("Name"))
+        return bool(self.context.stack) and prefixed and (prop.create_only or aws in parts)
 
     def diff_undeclared(self, prop: PropertyContext, state: Any, aws: Any) -> tuple[Change, ...]:
         """Return a change for an undeclared value, unless it is a default or a sibling resource set it."""
         remaining = self._remove_sibling_values(prop, state, aws)
-        if self.is_equivalent(prop, state, remaining) or self.is_unset(prop, remaining):
+        if self.is_equivalent(prop, state, remaining) or is_unset(self.values, prop, remaining):
             return ()
         if is_policy(try_parse_json(remaining)) and siblings.has_policy_resource(self.record, self.context):
             return ()
@@ -148,7 +150,8 @@ class ResourceDiffer:
             return
         if is_missing or aws is None:
             differs = not (
-                self._is_equivalent_to_absent(prop, state) or self._is_required_scalar(prop, state)
+                is_equivalent_to_absent(self.values, prop, state)
+                or is_required_scalar(self.values, prop, state)
             )
         elif state is ABSENT or state is None:
             differs = (self.observed or state is ABSENT) and not self._is_expected_addition(prop, aws)
@@ -165,9 +168,9 @@ class ResourceDiffer:
     @trace_rule
     def _is_set_by_sibling(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """The value was set by auto scaling or by another resource of the stack."""
-        if siblings.is_in_scaling_range(self.record, self.context, prop.pattern, aws):
+        if siblings.is_in_scaling_range(self.record, self.context, prop.pattern, aws, self.element):
             return True
-        return state == "" and bool(self._remove_sibling_values(prop, state, aws) == "")
+        return state in ("", False) and self._remove_sibling_values(prop, state, aws) is state
 
     @trace_rule
     def _is_within_declared_version(self, prop: PropertyContext, aws: Any) -> bool:
@@ -186,7 +189,7 @@ class ResourceDiffer:
         """AWS manages this property, and the template does not declare it."""
         aws_managed = (
             prop.read_only
-            or prop.pattern in prop.rules.service_written
+            or (prop.pattern in prop.rules.service_written and prop.pattern not in prop.rules.controlled_by)
             or (prop.name in AWS_MANAGED_FIELDS and not prop.free)
         )
         if not aws_managed:
@@ -197,7 +200,9 @@ class ResourceDiffer:
 
     def _diff_present_values(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Change] | None:
         """Return the nested differences of two values, or None if they differ as a whole."""
-        if self.values.is_equivalent(prop, state, aws):
+        if self.values.is_equivalent(prop, state, aws) or (
+            state == [] and not self.observed and self._is_initial_value(prop, aws)
+        ):
             return iter(())
         if isinstance(state, Mapping) and isinstance(aws, Mapping):
             if self.values.are_tags(prop, state, aws):
@@ -254,17 +259,19 @@ class ResourceDiffer:
                 differs[index] = self.narrow_to_element(prop, index, item)
             return differs[index].is_equivalent(element, item, aws)
 
-        return is_equivalent if self.observed else self.is_equivalent
+        return is_equivalent
 
     def narrow_to_element(self, prop: PropertyContext, index: int, item: Any) -> ResourceDiffer:
         """Return a differ whose template is the declaration of one observed list element."""
         if not self.observed:
-            return self
+            return replace(self, element=item)
 
         def matches(declared: Any) -> bool:
-            return self.matches_template(prop.element, declared, item)
+            return replace(self, element=item).matches_template(prop.element, declared, item)
 
-        return replace(self, template=self.template.narrow_to_element(prop, index, item, matches))
+        return replace(
+            self, element=item, template=self.template.narrow_to_element(prop, index, item, matches)
+        )
 
     def _remove_sibling_values(self, prop: PropertyContext, state: Any, aws: Any) -> Any:
         return siblings.remove_sibling_values(
@@ -287,20 +294,21 @@ class ResourceDiffer:
     def _diff_tag_maps(
         self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
     ) -> Iterator[Change]:
-        for key in {**state, **aws}:
+        for key in self.values.get_user_tags(prop, {**state, **aws}) or ():
             state_value, live_value = state.get(key, ABSENT), aws.get(key, ABSENT)
-            if not is_aws_managed_tag(key) and not is_canonically_equal(state_value, live_value):
+            if not is_canonically_equal(state_value, live_value):
                 yield Change(path=(*prop.path, key), state=state_value, aws=live_value)
 
     def _diff_maps(
         self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
     ) -> Iterator[Change]:
-        if _selects_other_variant(state, aws):
+        if selects_other_variant(state, aws):
             yield Change(path=prop.path, state=state, aws=aws)
             return
         seen = set()
+        state, aws = flatten_api_fields(prop, state), flatten_api_fields(prop, aws)
         state = self._replace_deprecated_fields(prop, state, aws)
-        disabled = not prop.free and _are_both_disabled(state, aws)
+        disabled = not prop.free and are_both_disabled(state, aws)
         if disabled and not self.observed:
             state = {key: value for key, value in state.items() if key in aws}
         for key, value in state.items():
@@ -359,77 +367,27 @@ class ResourceDiffer:
         return (aws is ABSENT or aws is None) and not prop.never_read_back
 
     @trace_rule
-    def _is_equivalent_to_absent(self, prop: PropertyContext, state: Any) -> bool:
-        """The recorded value is equivalent to an unset property."""
-        if self.is_unset(prop, state) or (isinstance(state, SecretText) and prop.never_read_back):
-            return True
-        if not self.observed and self._is_omitted_by_aws(prop, state):
-            return True
-        if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
-            return self._has_only_defaults(prop, state)
-        return False
-
-    @trace_rule
-    def _is_omitted_by_aws(self, prop: PropertyContext, state: Any) -> bool:
-        """AWS may omit write-only, create-only and deprecated properties, and flags that are false."""
-        if prop.never_read_back or prop.create_only or prop.deprecated:
-            return True
-        if isinstance(state, Mapping | list) or prop.free:
-            return False
-        disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
-        return disabled and not prop.shape.default
-
-    @trace_rule
-    def _is_required_scalar(self, prop: PropertyContext, state: Any) -> bool:
-        """A required field cannot have been removed, so AWS omitted it from the response."""
-        is_scalar = not isinstance(state, Mapping | list)
-        return is_scalar and not self.observed and not prop.free and prop.shape.required
-
-    @trace_rule
-    def _has_only_defaults(self, prop: PropertyContext, state: Mapping[str, Any]) -> bool:
-        """The object is disabled, or contains only defaults and write-only values."""
-        if is_disabled(state) and not prop.shape.required:
-            return True
-        for key, value in state.items():
-            child = prop.get_child(key)
-            if isinstance(value, SecretText) or value is UNKNOWN:
-                return False
-            switched_off = value is False and key.endswith("Enabled")
-            if not switched_off and not self._is_equivalent_to_absent(child, value):
-                return False
-        return True
+    def _is_initial_value(self, prop: PropertyContext, aws: Any) -> bool:
+        """The service sets this value when none is given."""
+        initial = prop.get_initial_value({})
+        return (
+            not is_deeply_empty(initial)
+            and initial is not ABSENT
+            and self.matches_template(prop, initial, aws)
+        )
 
     @trace_rule
     def _is_expected_addition(self, prop: PropertyContext, aws: Any) -> bool:
         """The added value is a default, is declared, or was set by another resource of the stack."""
-        if self.is_unset(prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
+        if is_unset(self.values, prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
+            return True
+        is_documented = prop.pattern not in prop.rules.defaults and prop.get_default({}) == aws
+        if is_documented or self._is_initial_value(prop, aws):
             return True
         if not is_empty(aws) and self._remove_sibling_values(prop, [], aws) in ([], {}):
             return True
         declared = self.template.get_value(prop) if self.observed else ABSENT
         return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), aws)
-
-    def is_unset(self, prop: PropertyContext, value: Any) -> bool:
-        """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
-        if value is None or (is_empty(value) and not prop.closed) or prop.is_default(value):
-            return True
-        return (value == "" and not prop.free) or self.values.has_no_user_tags(prop, value)
-
-
-def _selects_other_variant(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
-    """Return whether two single-key objects select different variants, such as `Allow: {}` and `Block: {}`.
-
-    Everywhere else, an empty object is equivalent to a missing one.
-    """
-    both = (*state.values(), *aws.values())
-    is_union = len(state) == len(aws) == 1 and all(isinstance(value, Mapping) for value in both)
-    return is_union and state.keys() != aws.keys() and {} in both
-
-
-def _are_both_disabled(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
-    """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
-    is_flat = not any(isinstance(value, Mapping | list) for value in state.values())
-    return is_flat and has_enabled_false(state) and has_enabled_false(aws)
 
 
 def _is_named_by(block: Any, name: Any) -> bool:

@@ -23,6 +23,9 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
             continue
         if (target := _find_alias_target(alias.group(1), context)) is not None:
             return _extract_key_id(target) == _extract_key_id(key_text)
+        stack_keys = (_extract_key_id(key.physical_id) for key in context.of_type("AWS::KMS::Key"))
+        if alias.group(1).startswith("alias/aws/") and _extract_key_id(key_text) in stack_keys:
+            return False  # An AWS managed alias never targets a customer managed key.
         return _is_local_key(key_text, context)
     return False
 

@@ -12,6 +12,7 @@ from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.values import is_disabled
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -117,7 +118,10 @@ class ListComparator:
         if state_by_key is None or live_by_key is None:
             return find_unmatched(left, right, self._is_same_element) == ([], [])
         declared_by_key = (_index_by_key(declared, ("Key",)) if isinstance(declared, list) else None) or {}
-        for key, item in state_by_key.items():
+        uncaptured = {
+            key: mark_unknown_values(item) for key, item in declared_by_key.items() if key in live_by_key
+        }
+        for key, item in (uncaptured | state_by_key).items():
             if key not in live_by_key:
                 if key in declared_by_key:
                     return False

@@ -18,19 +18,26 @@ ORDERED_LISTS = frozenset(
         "Columns",
         "Command",
         "Commands",
+        "ContactIds",
         "ContainerArguments",
         "ContainerEntrypoint",
         "CorsRules",
+        "DistributionSegments",
         "DnsSearchDomains",
         "DnsServers",
         "DomainNameServers",
         "EntryPoint",
         "EnvironmentFiles",
         "EvaluateOnExit",
+        "FirstEntries",
+        "FunctionList",
         "Functions",
+        "Groupings",
         "InitContainers",
         "KeySchema",
+        "LastEntries",
         "Layers",
+        "MediaTailorPlaybackConfigurations",
         "Overrides",
         "PartitionKeyColumns",
         "PartitionKeys",
@@ -40,6 +47,7 @@ ORDERED_LISTS = frozenset(
         "Processors",
         "RecordColumns",
         "ReplicaAvailabilityZones",
+        "ReservationTypes",
         "RoutingRules",
         "SkewedColumnNames",
         "SkewedColumnValues",
@@ -48,9 +56,11 @@ ORDERED_LISTS = frozenset(
         "Stages",
         "StatefulRules",
         "Steps",
+        "TargetCapacityTypes",
         "TerminationPolicies",
         "TransformationConfigurations",
         "TransformerConfig",
+        "TransitionEvents",
         "Upstreams",
     }
 )
@@ -62,7 +72,8 @@ POSSIBLY_ORDERED_LIST = re.compile(
     r"|Arguments|Entry[Pp]oints?|Commands?|Scripts?|Sqls|Statements?|Steps|Stages|Phases|Actions?|Processors?"
     r"|Transform(ation)?s?|Transformers?|Pipelines?|Functions|Servers|DnsIps|IpAddresses|Path|Paths|InstanceTypes"
     r"|PathParameterValues|Overrides|Hooks|Messages|Prompts?|Sections?|Items|Sheets|Visuals|Widgets|Children"
-    r"|EvaluateOnExit|Containers|GroupBy|PrimaryKeys|UniqueKeys|PartitionKey|Branches|Scenarios?|Examples|Levels|Values)$"
+    r"|EvaluateOnExit|Containers|GroupBy|PrimaryKeys|UniqueKeys|PartitionKey|Branches|Scenarios?|Examples|Levels|Values"
+    r"|Preferences|Sequence|Chain|Fallbacks|Components|Workflows|Mappers|Interceptors)$"
 )
 """Name suffixes of lists that are compared in order unless the schema marks them as unordered."""
 
@@ -132,6 +143,9 @@ DATABASE_NAME = re.compile(
 FILTER = re.compile(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
 """Names of filter objects, whose `Values` are unordered alternatives."""
 
+SELECTOR = re.compile(rf"{FILTER.pattern}|Scope|Select|Operator|Trigger")
+"""Names of objects whose `Tags` select other resources."""
+
 IAM_ACTION = re.compile(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
 """An IAM action, such as `quicksight:DescribeDashboard`. Lists of actions are unordered."""
 
@@ -144,12 +158,21 @@ PLACEMENT = re.compile(
 )
 """Placement and platform lists that services fill in when the template omits them."""
 
+SECURITY_GROUPS = re.compile(r"(SecurityGroup(s|Ids)|GroupSet)$")
+"""Security group lists. A resource that declares none gets exactly one: the VPC's default group."""
+
+SECURITY_GROUP_SOURCE = re.compile(r"LaunchTemplate|NetworkInterfaces|SecurityGroup|^Source\w+Identifier")
+"""Properties through which a resource can receive security groups indirectly."""
+
+SETTINGS_DOCUMENT = re.compile(r"(Settings|Options|Configuration|Details|Metadata)$")
+"""Free-form objects that services return complete, with a default for every setting."""
+
 AWS_MANAGED_KEY = re.compile(r"(^|:)alias/aws/")
 """Alias of an AWS managed KMS key, which services use by default."""
 
 OPT_IN_FLAG = re.compile(
-    r"^((Enable|Disable)[A-Z]|Privileged|PubliclyAccessible|Use[A-Z]\w+Credentials)"
-    r"|(Protection(Enabled)?|[a-z]Disabled)$"
+    r"^((Enable|Disable)[A-Z]|Privileged|Insecure|AllowUnauth|PubliclyAccessible|Use[A-Z]\w+Credentials)"
+    r"|(Protection(Enabled)?|[a-z](Disabled|Suspended))$"
 )
 """Names of flags that default to false."""
 
@@ -242,6 +265,9 @@ FIELD_ALIASES |= {new: old for old, new in FIELD_ALIASES.items()}
 
 SERVICE_RESOLVED_VALUES = frozenset({"LATEST", "INTELLIGENT-TIERING"})
 """Values that the service replaces with a concrete choice."""
+
+OLD_FARGATE_PLATFORMS = frozenset({"1.1.0", "1.2.0", "1.3.0"})
+"""Versions that LATEST does not resolve to (Amazon ECS Developer Guide, "Fargate platform versions")."""
 
 OPAQUE = re.compile(
     r"(Values?|Variables|Commands?|Args|Arguments|EntryPoint|Input|Templates?|Content|Description|Comment"

@@ -12,6 +12,7 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
+from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -42,6 +43,9 @@ class TypeRules:
     substitutions: Mapping[str, str]
     owned_by: Mapping[SchemaPath, OwnedElementsFinder]
     autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
+    controlled_by: Mapping[SchemaPath, Controller]
+    service_readable: frozenset[str]
+    uncaptured: frozenset[str]
     transforms: Mapping[SchemaPath, tuple[str, ...]]
     tag_property: str | None
     lowercases_names: bool
@@ -79,7 +83,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     write_only = [
         path
         for path in schema.write_only
-        if not (by_service and spec and _is_returned_by_service(spec, declarations, path))
+        if not (by_service and spec and spec.has_reader and _is_returned_by_service(spec, declarations, path))
     ]
     unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | frozenset(write_only)
     return TypeRules(
@@ -111,6 +115,9 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         substitutions=substitutions,
         owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
         autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
+        controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by},
+        service_readable=frozenset(spec.readable_properties if spec and by_service else ()),
+        uncaptured=frozenset(spec.uncaptured if spec and by_service else ()),
         transforms=schema.transforms,
         tag_property=schema.tag_property,
         lowercases_names=type_name.split("::")[1:2] in name_rules.LOWER_CASING_SERVICES,
@@ -236,6 +243,17 @@ class PropertyContext:
         return any(name_rules.FILTER.search(name) or is_tag_property(name) for name in parent_names)
 
     @cached_property
+    def is_resource_tags(self) -> bool:
+        """Whether these are tags on the resource, rather than a selector such as `TargetTags`."""
+        if self.path == (self.rules.tag_property,):
+            return True
+        if len(self.pattern) == 1:
+            return is_tag_property(self.name) and (
+                self.name == "Tags" or "Tags" not in self.rules.root.properties
+            )
+        return self.name == "Tags" and not (self.free or any(map(name_rules.SELECTOR.search, self.pattern)))
+
+    @cached_property
     def declared_kind(self) -> ComparisonMode | None:
         return self.rules.kinds.get(self.pattern)
 
@@ -322,6 +340,11 @@ class PropertyContext:
             return declared(parent) if callable(declared) else declared
         documented = None if self.free else self.shape.documented_default
         return ABSENT if documented is None else documented
+
+    def get_initial_value(self, live: Mapping[str, Any]) -> Any:
+        """Return the declared `initial_value` for a resource with these live properties, or ABSENT."""
+        initial = self.rules.service_defaults.get(self.pattern, ABSENT)
+        return initial(live) if callable(initial) else initial
 
     def is_default(self, value: Any) -> bool:
         """Return whether the value equals the declared default or the schema's default."""

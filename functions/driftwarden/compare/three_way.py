@@ -13,6 +13,7 @@ from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.unreturned import find_removed
 from driftwarden.core.model import ABSENT, Change, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.resources.registry import get_declaration
@@ -44,10 +45,11 @@ def find_contradictions(
 ) -> list[Path]:
     """Return the declared paths at which `actual` differs in meaning from the resolved `template`.
 
-    Only properties that cdkd captured count, because `compare` checks the others against the template anyway.
+    Only properties that cdkd captures count, because `compare` checks the others against the template anyway.
     An extra entry in a declared map, such as an environment variable, is a contradiction too.
     """
     names = {name for name in template.keys() & record.baseline.keys() if template[name] != actual.get(name)}
+    names.update(find_removed(record, actual))
     if not names:
         return []
     # Undeclared attachments and policies are left out, so that no other stack is loaded to explain them.

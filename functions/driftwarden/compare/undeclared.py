@@ -2,66 +2,165 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.compare import name_rules
-from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import WILDCARD, PropertyContext
+from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.unreturned import is_deeply_empty
-from driftwarden.compare.values import is_disabled
-from driftwarden.core.model import ABSENT, Change
+from driftwarden.compare.user_values import has_extra_security_groups, is_external, looks_user_configured
+from driftwarden.core.model import ABSENT, UNKNOWN, Change
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 
 
 def find_undeclared(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Change]:
     """Yield a change for each user-added live value that the baseline does not contain.
 
-    A value is user-added if AWS never sets that property, or if it differs from the documented default. With
-    an observed baseline only top-level properties are checked, because nested additions are already reported
-    as drift. With a template baseline nested fields are checked too.
+    A value is user-added if AWS never sets that property, or if it differs from the default. Captured
+    properties are skipped, because additions inside them are already reported as drift.
     """
-    alternates = differ.root.rules.alternates
+    finder = _UndeclaredFinder(differ, live)
+    declared = differ.record.properties
+    alternates = {differ.root.rules.alternates.get(key) for key in (*differ.baseline, *declared)}
     for key, aws in live.items():
         prop = differ.root.get_child(key)
         if key in differ.baseline:
             if not differ.observed:
-                yield from _find_undeclared_fields(differ, prop, differ.baseline[key], aws)
-        elif key not in differ.record.properties and key not in map(alternates.get, differ.baseline):
-            yield from _find_undeclared_at(differ, prop, live, aws)
+                yield from finder.find_inside(prop, differ.baseline[key], aws)
+        elif key in declared:
+            yield from finder.find_inside(prop, mark_unknown_values(declared[key]), aws)
+        elif key not in alternates:
+            yield from finder.find_at(prop, live, aws)
 
 
-def _find_undeclared_at(
-    differ: ResourceDiffer, prop: PropertyContext, parent: Mapping[str, Any], aws: Any
-) -> Iterator[Change]:
-    """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
-    service_value = prop.rules.service_defaults.get(prop.pattern, ABSENT)
-    if is_deeply_empty(aws) or (
-        service_value is not ABSENT and differ.matches_template(prop, service_value, aws)
-    ):
-        return
-    if _is_user_added(differ, prop, parent, aws):
-        yield from differ.diff_undeclared(prop, ABSENT, aws)
-    elif not differ.observed:
-        yield from _find_undeclared_fields(differ, prop, {}, aws)
+@dataclass(frozen=True, slots=True)
+class _UndeclaredFinder:
+    differ: ResourceDiffer
+    live: Mapping[str, Any]
+
+    def find_at(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> Iterator[Change]:
+        """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
+        if is_deeply_empty(aws) or self.differ.is_aws_managed(prop, ABSENT):
+            return
+        initial = prop.get_initial_value(self.live)
+        if initial is ABSENT:
+            added = self._is_user_added(prop, parent, aws)
+            if not added and isinstance(aws, Mapping):
+                yield from self.find_inside(prop, {}, aws)
+        elif initial is UNKNOWN:
+            added = is_external(aws, self.differ.record, self.differ.context.account_id)
+        elif prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES):
+            added = self._has_changed_option(prop, list_or_empty(aws))
+        else:
+            added = not self.differ.matches_template(prop, initial, aws)
+        if added:
+            yield from self.differ.template_differ.diff_undeclared(prop, ABSENT, aws)
+
+    def find_inside(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Change]:
+        """Yield the user-added fields, map entries and list elements of a declared value."""
+        if state == aws or self.differ.values.are_tags(prop, state, aws):
+            return
+        if isinstance(state, list) and isinstance(aws, list):
+            if self._has_additions(prop, state, aws):
+                yield Change(path=prop.path, state=state, aws=aws)
+            return
+        if prop.free or prop.closed or not (isinstance(state, Mapping) and isinstance(aws, Mapping)):
+            return
+        for key, value in aws.items():
+            child = prop.get_child(key)
+            if key in state:
+                yield from self.find_inside(child, state[key], value)
+            elif key in prop.shape.properties:
+                if not _is_renamed_field(prop, state, key):
+                    yield from self.find_at(child, aws, value)
+            elif (
+                not (prop.shape.properties or is_deeply_empty(value))
+                and prop.pattern in prop.rules.never_defaulted
+            ):
+                yield Change(path=child.path, aws=value)
+
+    def _is_user_added(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
+        if self.differ.values.get_user_tags(prop, aws) or prop.pattern in prop.rules.never_defaulted:
+            return True
+        if prop.create_only and WILDCARD not in prop.pattern and prop.pattern not in prop.rules.defaults:
+            return False
+        default = _get_default(prop, parent)
+        if default is not ABSENT:
+            return not self.differ.matches_template(prop, default, aws)
+        policy = try_parse_json(aws)
+        if is_policy(policy):
+            return bool(policy["Statement"])
+        return (
+            is_external(aws, self.differ.record, self.differ.context.account_id)
+            or has_extra_security_groups(prop, aws, self.differ.record)
+            or self._is_new_reference(prop, aws)
+            or self._is_configured(prop, aws)
+        )
+
+    def _is_new_reference(self, prop: PropertyContext, aws: Any) -> bool:
+        """Match a key or description that a Cloud Control capture lacks; it omits no set value."""
+        is_complete = self.differ.observed and self.differ.record.provisioned_by == "cc-api"
+        if not (is_complete and isinstance(aws, str)) or name_rules.AWS_MANAGED_KEY.search(aws):
+            return False
+        return prop.name == "Description" or ":kms:" in aws or aws.startswith("alias/")
+
+    def _is_configured(self, prop: PropertyContext, aws: Any) -> bool:
+        """Return whether the value differs from what AWS reports for an unconfigured property.
+
+        Objects are checked field by field instead. AWS always fills in placement, such as subnets.
+        """
+        is_object = isinstance(aws, Mapping) and bool(prop.shape.properties)
+        if is_object or WILDCARD in prop.pattern or name_rules.PLACEMENT.search(prop.name):
+            return False
+        is_api_only = prop.free and prop.rules.root.properties and prop.pattern not in prop.rules.owned_by
+        if is_api_only or (isinstance(aws, str) and name_rules.AWS_MANAGED_KEY.search(aws)):
+            return False
+        unconfigured_values = prop.rules.unconfigured_values.get(prop.pattern, ())
+        if not unconfigured_values or aws is False:
+            return looks_user_configured(prop, aws, self.differ.record)
+        return not any(
+            self.differ.matches_template(prop, ABSENT if is_deeply_empty(value) else value, aws)
+            for value in unconfigured_values
+        )
+
+    def _has_additions(self, prop: PropertyContext, state: list[Any], aws: list[Any]) -> bool:
+        """Check for user-added fields in declared elements, and for extra elements that are not drift."""
+        extra = []
+        for element in aws:
+            matching = [item for item in state if self.differ.matches_template(prop.element, item, element)]
+            if not matching:
+                extra.append(element)
+            elif all(any(self.find_inside(prop.element, item, element)) for item in matching):
+                return True
+        tolerates_extra = prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
+        if not (extra and tolerates_extra and self.differ.matches_template(prop, state, aws)):
+            return False
+        if prop.pattern in prop.rules.never_defaulted:
+            return bool(self.differ.template_differ.diff_undeclared(prop, ABSENT, extra))
+        return self._has_changed_option(prop, extra)
+
+    def _has_changed_option(self, prop: PropertyContext, elements: list[Any]) -> bool:
+        """Return whether an element differs from the initial element that has the same first field."""
+        return any(
+            not self.differ.matches_template(prop.element, initial, element)
+            for initial in list_or_empty(prop.get_initial_value(self.live))
+            for element in filter(MatchByField(*next(iter(initial.items()))), elements)
+        )
 
 
-def _is_user_added(
-    differ: ResourceDiffer, prop: PropertyContext, parent: Mapping[str, Any], aws: Any
-) -> bool:
-    if (differ.values.is_tags(prop) and normalize_tags(aws)) or prop.pattern in prop.rules.never_defaulted:
-        return True
-    default = _get_default(prop, parent)
-    if default is not ABSENT:
-        return not differ.matches_template(prop, default, aws)
-    policy = try_parse_json(aws)
-    if is_policy(policy):
-        return bool(policy["Statement"])
-    return not differ.observed and _is_configured(differ, prop, aws)
+def _is_renamed_field(prop: PropertyContext, state: Mapping[str, Any], key: str) -> bool:
+    """Return whether AWS returns a declared field under the name `key`."""
+    for name, value in state.items():
+        convert = prop.rules.successors.get((*prop.pattern, name))
+        if prop.get_schema_name(name) == key or (convert and value and key in convert(value)):
+            return True
+    return False
 
 
 def _get_default(prop: PropertyContext, parent: Mapping[str, Any]) -> Any:
@@ -75,99 +174,3 @@ def _get_default(prop: PropertyContext, parent: Mapping[str, Any]) -> Any:
         len(prop.path) == 1 and not prop.create_only and isinstance(schema_default, str | int | float)
     )
     return schema_default if default is ABSENT and use_schema_default else default
-
-
-def _is_configured(differ: ResourceDiffer, prop: PropertyContext, aws: Any) -> bool:
-    """Return whether the value differs from what AWS reports for an unconfigured property.
-
-    Objects are excluded because their fields are checked individually. Placement properties, such as subnets,
-    are excluded because AWS always fills them in.
-    """
-    is_object = isinstance(aws, Mapping) and bool(prop.shape.properties)
-    if is_object or prop.create_only or WILDCARD in prop.pattern or name_rules.PLACEMENT.search(prop.name):
-        return False
-    if isinstance(aws, str) and name_rules.AWS_MANAGED_KEY.search(aws):
-        return False
-    unconfigured_values = prop.rules.unconfigured_values.get(prop.pattern, ())
-    if not unconfigured_values or aws is False:
-        return _looks_user_configured(prop, aws)
-    return not any(
-        differ.matches_template(prop, ABSENT if is_deeply_empty(value) else value, aws)
-        for value in unconfigured_values
-    )
-
-
-def _looks_user_configured(prop: PropertyContext, aws: Any) -> bool:
-    """Return whether the value is of a kind that services do not set by default.
-
-    These are collections (except lists of enum values), ARNs of customer resources, enabled opt-in flags, and
-    a stopped resource status.
-    """
-    if isinstance(aws, Mapping) and is_disabled(aws):
-        return False
-    if isinstance(aws, list | Mapping):
-        return not all(isinstance(item, str) and name_rules.ENUM_VALUE.fullmatch(item) for item in aws)
-    if isinstance(aws, str):
-        if _is_resource_status(prop):
-            return aws.lower() in name_rules.STOPPED_VALUES
-        match = ARN.fullmatch(aws)
-        return match is not None and match["account"] != "" and not _may_be_service_owned(match)
-    return aws is True and name_rules.OPT_IN_FLAG.search(prop.name) is not None
-
-
-def _is_resource_status(prop: PropertyContext) -> bool:
-    """Return whether this enum is the whole resource's status, such as `State` or a flow's `FlowStatus`."""
-    match = (
-        name_rules.RESOURCE_STATUS.fullmatch(prop.name)
-        if len(prop.path) == 1 and prop.shape.case_insensitive
-        else None
-    )
-    return match is not None and prop.rules.name.endswith(match[1])
-
-
-def _may_be_service_owned(arn: re.Match[str]) -> bool:
-    """Match service-linked roles and all KMS keys; an ARN does not show whether a key is AWS managed."""
-    return arn["service"] == "kms" or arn["resource"].startswith("role/aws-service-role/")
-
-
-def _find_undeclared_fields(
-    differ: ResourceDiffer, prop: PropertyContext, state: Any, aws: Any
-) -> Iterator[Change]:
-    """Yield undeclared object fields, and undeclared entries of maps that AWS never adds to."""
-    if state == aws:
-        return
-    if isinstance(state, list) and isinstance(aws, list):
-        if _has_undeclared_in_elements(differ, prop.element, state, aws):
-            yield Change(path=prop.path, state=state, aws=aws)
-        return
-    if prop.free or not (isinstance(state, Mapping) and isinstance(aws, Mapping)):
-        return
-    is_user_map = prop.shape.is_map and bool(state) and prop.pattern in prop.rules.never_defaulted
-    for key, value in aws.items():
-        child = prop.get_child(key)
-        if key in state:
-            yield from _find_undeclared_fields(differ, child, state[key], value)
-        elif prop.shape.properties and key not in prop.shape.properties:
-            continue  # API-only field that a template cannot declare
-        elif not is_deeply_empty(value) and not differ.is_aws_managed(child, ABSENT):
-            yield from (
-                (Change(path=child.path, aws=value),)
-                if is_user_map
-                else _find_undeclared_at(differ, child, aws, value)
-            )
-
-
-def _has_undeclared_in_elements(
-    differ: ResourceDiffer, prop: PropertyContext, state: list[Any], aws: list[Any]
-) -> bool:
-    """Check declared list elements for user-added fields. Extra elements are already reported as drift."""
-    for element in aws:
-        declared_element = next(
-            (item for item in state if differ.matches_template(prop, item, element)), None
-        )
-        if (
-            declared_element is not None
-            and next(_find_undeclared_fields(differ, prop, declared_element, element), None) is not None
-        ):
-            return True
-    return False

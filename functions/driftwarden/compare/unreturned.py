@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState, UnreturnedProperty
 
 NOT_RETURNED_REASON: Final = "missing from both the observed baseline and the AWS response"
@@ -37,11 +39,39 @@ def find_unreturned(record: ResourceState, live: Properties) -> tuple[Unreturned
         if {name, alternate} & (live.keys() | baseline.keys()) or _is_false_or_empty(value):
             continue
         prop = root_context.get_child(name)
-        if not (prop.never_read_back or prop.create_only or prop.get_default(record.properties) == value):
+        if not (
+            _is_removable(prop, value)
+            or prop.never_read_back
+            or prop.create_only
+            or prop.get_default(record.properties) == value
+        ):
             reasons.setdefault((name,), NOT_RETURNED_REASON)
     return tuple(
         UnreturnedProperty(path=path, reason=reason) for path, reason in sorted(reasons.items(), key=str)
     )
+
+
+def find_removed(record: ResourceState, live: Properties) -> list[str]:
+    """Return the declared properties that a capture or read would contain if they were still set."""
+    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    return [
+        name
+        for name, value in record.properties.items()
+        if name not in live
+        and name not in root.rules.uncaptured
+        and root.rules.alternates.get(name) not in live
+        and _is_removable(root.get_child(name), value)
+    ]
+
+
+def _is_removable(prop: PropertyContext, value: Any) -> bool:
+    """Return whether the property can be unset, and the reader returns it whenever it is set."""
+    rules = prop.rules
+    if prop.shape.required or _is_false_or_empty(value):
+        return False
+    if prop.name in rules.uncaptured or prop.is_resource_tags or is_policy(try_parse_json(value)):
+        return prop.name in rules.service_readable or not rules.service_readable
+    return prop.name in rules.service_readable and prop.pattern in rules.never_defaulted
 
 
 def is_deeply_empty(value: Any) -> bool:

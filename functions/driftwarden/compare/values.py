@@ -12,7 +12,6 @@ from driftwarden.compare import name_rules
 from driftwarden.compare.canonical import arns, dns, graphql, scalars, text
 from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
 from driftwarden.compare.canonical.policy import (
-    ConditionKeys,
     PolicyContext,
     UnorderedList,
     get_statements,
@@ -20,7 +19,7 @@ from driftwarden.compare.canonical.policy import (
     normalize_policy,
     omits_resource,
 )
-from driftwarden.compare.canonical.tags import normalize_tags
+from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.explain import trace_rule
@@ -31,7 +30,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import normalize_ip_protocol
 from driftwarden.resources.spec.network import normalize_cidr
-from driftwarden.resources.spec.tags import is_tag_property
+from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 
 SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
     ComparisonKind.CASELESS: str.lower,
@@ -85,11 +84,11 @@ def has_enabled_false(block: Mapping[str, Any]) -> bool:
 
 
 def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
-    """Return whether the value is a false flag, a disabled object or the IPv4 default.
+    """Return whether the value is a false flag, a disabled object or enum, or the IPv4 default.
 
     Services start returning such values when they launch a feature, so older observed baselines lack them.
     """
-    if prop.free or prop.closed:
+    if prop.free or prop.closed or prop.get_initial_value({}) not in (ABSENT, UNKNOWN):
         return False
     if isinstance(aws, Mapping):
         fields = {key: value for key, value in aws.items() if not is_empty(value) and value != ""}
@@ -99,6 +98,8 @@ def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
             or all(is_inactive_setting(prop.get_child(key), fields[key]) for key in fields)
         )
     if isinstance(aws, str):
+        if aws.lower() in name_rules.DISABLED_VALUES and prop.shape.case_insensitive:
+            return prop.get_default({}) is ABSENT and not prop.shape.has_default()
         return aws.lower() == "ipv4" and name_rules.IP_VERSION.search(prop.name) is not None
     defaults_to_true = True in (prop.get_default({}), prop.shape.default)
     return aws is False and not defaults_to_true and name_rules.ENABLED_FLAG.search(prop.name) is None
@@ -113,8 +114,6 @@ def is_canonically_equal(state: Any, aws: Any) -> bool:
         return ABSENT not in (state, aws)
     if isinstance(state, UnorderedList) and isinstance(aws, UnorderedList):
         return find_unmatched(state, aws, is_canonically_equal) == ([], [])
-    if isinstance(state, ConditionKeys) and state.were_stripped_from(aws):
-        return True
     if isinstance(state, Mapping) and isinstance(aws, Mapping):
         keys = {**state, **aws}
         return all(is_canonically_equal(state.get(key, ABSENT), aws.get(key, ABSENT)) for key in keys)
@@ -126,7 +125,11 @@ def is_canonically_equal(state: Any, aws: Any) -> bool:
 @trace_rule
 def _is_masked(prop: PropertyContext, aws: str) -> bool:
     """AWS returns asterisks in place of this credential."""
-    return text.is_service_mask(aws) and name_rules.CREDENTIAL.search(str(prop.path[-1])) is not None
+    return (
+        not prop.opaque
+        and text.is_service_mask(aws)
+        and name_rules.CREDENTIAL.search(str(prop.path[-1])) is not None
+    )
 
 
 @trace_rule
@@ -211,7 +214,14 @@ class ValueComparator:
 
     def has_no_user_tags(self, prop: PropertyContext, value: Any) -> bool:
         """Return whether the value is a tag collection without user-defined tags."""
-        return self.is_tags(prop) and normalize_tags(value) == {}
+        return self.get_user_tags(prop, value) == {}
+
+    def get_user_tags(self, prop: PropertyContext, value: Any) -> NormalizedTags | None:
+        """Return the tags that no service maintains, or None if the value is not a tag collection."""
+        tags = normalize_tags(value) if self.is_tags(prop) else None
+        if tags is None or not prop.is_resource_tags:
+            return tags
+        return {key: tag for key, tag in tags.items() if not is_aws_managed_tag(key, self.record)}
 
     def normalize_policies(self, state: Any, aws: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
         """Return both values in canonical form, or None unless both are IAM policies."""
@@ -232,9 +242,7 @@ class ValueComparator:
     @trace_rule
     def _are_same_tags(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """The tags are equal, ignoring order, format and AWS-generated tags."""
-        if not self.is_tags(prop):
-            return False
-        left, right = normalize_tags(state), normalize_tags(aws)
+        left, right = self.get_user_tags(prop, state), self.get_user_tags(prop, aws)
         return left is not None and right is not None and is_canonically_equal(left, right)
 
     def parse_documents(self, prop: PropertyContext, state: Any, aws: Any) -> tuple[Any, Any] | None:
@@ -262,21 +270,8 @@ class ValueComparator:
             return True
         if prop.free:
             return False
-        return (
-            _is_same_when_stored(prop, state, aws)
-            or self._is_upgraded(prop, state, aws)
-            or (not self.observed and self._is_equivalent_format(prop, state, aws))
-        )
-
-    @trace_rule
-    def _is_upgraded(self, prop: PropertyContext, state: str, aws: str) -> bool:
-        """AWS applied an automatic minor version upgrade."""
-        flag_name = "AutoMinorVersionUpgrade"
-        return (
-            prop.versioned
-            and flag_name in prop.rules.root.properties
-            and str(self.record.baseline.get(flag_name)).lower() != "false"
-            and text.is_later_minor(state, aws)
+        return _is_same_when_stored(prop, state, aws) or (
+            not self.observed and self._is_equivalent_format(prop, state, aws)
         )
 
     @trace_rule
@@ -303,7 +298,10 @@ class ValueComparator:
         if kind is ComparisonKind.SERVICE_ROLE:
             return ":role/aws-service-role/" in aws
         if kind is ComparisonKind.CHOSEN:
-            return state.upper() in name_rules.SERVICE_RESOLVED_VALUES
+            return (
+                state.upper() in name_rules.SERVICE_RESOLVED_VALUES
+                and aws not in name_rules.OLD_FARGATE_PLATFORMS
+            )
         return kind is ComparisonKind.RESOURCE and (
             arns.is_same_resource(state, aws, self.context.region, self.context.account_id)
             or is_same_key(state, aws, self.context)

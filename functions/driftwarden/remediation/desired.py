@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
+from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings import remove_sibling_values
@@ -23,7 +24,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
 from driftwarden.remediation.scope import limit_to_paths
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
+from driftwarden.resources.spec.tags import is_aws_managed_tag
 from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.placeholders import Placeholder, find_new_placeholder
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
@@ -77,6 +78,8 @@ def build_desired(
 
     With `strict`, live-only list elements are dropped even if there is no observed baseline.
     """
+    record, expected = apply_controllers(record, baseline.values, live, context)
+    baseline = replace(baseline, values=expected)
     merger = _BaselineMerger(record, baseline, context, ignored, strict=strict)
     desired = merger.desired
     desired.values = dict(live)
@@ -206,7 +209,7 @@ class _BaselineMerger:
         for name, value in live.items():
             if name in merged or name in state:
                 continue
-            if tags and is_aws_managed_tag(name):
+            if tags and is_aws_managed_tag(name, self._record):
                 self.desired.preserved.append(name)
             elif self._keeps_extra_keys(prop, state, keep_extra=keep_extra):
                 self.desired.left_alone.append(format_path((*prop.path, name)))
@@ -283,7 +286,7 @@ class _BaselineMerger:
             key = item[key_field]
             if key in known:
                 continue
-            if tags and is_aws_managed_tag(key):
+            if tags and is_aws_managed_tag(key, self._record):
                 self.desired.preserved.append(key)
                 kept.append(item)
             elif keep_extra:
@@ -309,7 +312,7 @@ def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
 
 def _may_have_service_tags(prop: PropertyContext) -> bool:
     """Service tags are preserved at the top level only. Nested tags are reverted in full."""
-    return len(prop.path) == 1 and is_tag_property(prop.name)
+    return len(prop.path) == 1 and prop.is_resource_tags
 
 
 def _find_key_field(state: list[Any], live: list[Any]) -> str | None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.controllers import apply_controllers
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
@@ -172,7 +173,8 @@ class _ResourcePlanner:
         comparison = compare(record, replace_masks_with_unknown(baseline.values), live, self.context)
         self.changes = tuple(change for change in comparison.changes if not self._is_ignored(change.path))
         self.undeclared_paths = {change.path for change in comparison.undeclared}
-        recorded_keys = baseline.values.keys() | record.properties.keys()
+        _, expected = apply_controllers(record, baseline.values, live, self.context)
+        recorded_keys = expected.keys() | record.properties.keys()
         paths = [change.path for change in self.changes if change.path[0] in recorded_keys]
         self.unrecorded = [change.path for change in self.changes if change.path[0] not in recorded_keys]
         self.desired = build_desired(record, baseline, live, self.context, paths, self.ignored)

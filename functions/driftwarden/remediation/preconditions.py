@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import Any, TypeAlias
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
+from driftwarden.compare.siblings.autoscaling import is_element_scaled
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.desired import DesiredProperties
@@ -68,7 +70,8 @@ def _find_refused(
     for path, text in reversed(warnings):
         blockers[path.partition(".")[0]] = RefusalKind.REFUSED, f"{path}: {text}"
     for pattern in get_autoscaled_paths(record, context):
-        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern):
+        is_scaled = partial(is_element_scaled, record, context, pattern)
+        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
             reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
             blockers[pattern[0]] = RefusalKind.REFUSED, reason
     return blockers
@@ -159,9 +162,15 @@ def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) 
     return "*" not in pattern and get_path(desired, ".".join(pattern)) != get_path(live, ".".join(pattern))
 
 
-def _changes_scaled_value(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
+def _changes_scaled_value(
+    desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
+) -> bool:
     target, current = (dict(_iter_values(properties, pattern, ())) for properties in (desired, live))
-    return any(target[location] != current[location] for location in target.keys() & current.keys())
+    return any(
+        target[location] != current[location]
+        for location in target.keys() & current.keys()
+        if "*" not in pattern or is_scaled({"IndexName": location[pattern.index("*")]})
+    )
 
 
 def _iter_values(

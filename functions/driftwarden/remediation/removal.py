@@ -209,7 +209,7 @@ class _RemovalPlanner:
 
     def _plan_item(self, change: Change, redacted: Change) -> tuple[_RemovalEdit, PlannedRemoval]:
         prop = self._get_property_context(change.path)
-        removed = _drop_service_tags(change.aws) if is_tag_property(prop.name) else change.aws
+        removed = _drop_service_tags(change.aws, self.record) if is_tag_property(prop.name) else change.aws
         edit = _RemovalEdit(change.path, removed)
         trial, reason = self._simulate(edit)
         default = prop.get_default(self._get_live_parent(change.path))
@@ -299,11 +299,11 @@ class _RemovalPlanner:
         return is_within(mask_path(path, self.record, self.baseline), self.ignored)
 
 
-def _drop_service_tags(tags: Any) -> Any:
+def _drop_service_tags(tags: Any, record: ResourceState) -> Any:
     if isinstance(tags, Mapping):
-        return {key: value for key, value in tags.items() if not is_aws_managed_tag(key)}
+        return {key: value for key, value in tags.items() if not is_aws_managed_tag(key, record)}
     if isinstance(tags, list):
-        return [tag for tag in tags if not is_aws_managed_tag(_get_tag_key(tag))]
+        return [tag for tag in tags if not is_aws_managed_tag(_get_tag_key(tag), record)]
     return tags
 
 

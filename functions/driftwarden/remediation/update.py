@@ -145,7 +145,8 @@ class UpdateContext:
     def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
         """Return the tags to set and the keys to remove, excluding tags written by AWS."""
         desired, live = (
-            get_user_tags(properties.get(property_name)) for properties in (self.desired, self.live)
+            get_user_tags(properties.get(property_name), self.record)
+            for properties in (self.desired, self.live)
         )
         changed = {key: value for key, value in desired.items() if live.get(key) != value}
         return changed, sorted(live.keys() - desired.keys())
@@ -257,10 +258,10 @@ def is_unset(value: Any) -> bool:
     return value is ABSENT or value is None or value in ("", [], {})
 
 
-def get_user_tags(value: Any) -> dict[str, str]:
+def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
     """Convert a tag list or map to a dict, excluding tags written by AWS."""
     pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
-    return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key)}
+    return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key, record)}
 
 
 def _index_by_key(value: Any, key: str) -> dict[Any, Any]:

@@ -16,7 +16,7 @@ from driftwarden.aws.denials import (
     find_denied_action,
 )
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -204,13 +204,21 @@ def _merge_system_tags(update: ResourceUpdate, stored: Mapping[str, Any]) -> dic
     desired = dict(update.desired)
     for name in _find_drifted_tag_lists(update):
         live_tags = stored.get(name)
-        system = [tag for tag in live_tags if _is_system_tag(tag)] if isinstance(live_tags, list) else []
+        system = (
+            [tag for tag in live_tags if _is_system_tag(tag, update.record)]
+            if isinstance(live_tags, list)
+            else []
+        )
         desired[name] = [*(tag for tag in system if tag not in desired[name]), *desired[name]]
     return desired
 
 
-def _is_system_tag(tag: Any) -> bool:
-    return isinstance(tag, Mapping) and isinstance(tag.get("Key"), str) and is_aws_managed_tag(tag["Key"])
+def _is_system_tag(tag: Any, record: ResourceState) -> bool:
+    return (
+        isinstance(tag, Mapping)
+        and isinstance(tag.get("Key"), str)
+        and is_aws_managed_tag(tag["Key"], record)
+    )
 
 
 def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:

@@ -16,6 +16,7 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import ResourceType
 
 _MODULES: Final = {
+    "AmazonMQ": "amazonmq",
     "Amplify": "amplify",
     "ApiGateway": "apigateway",
     "ApiGatewayV2": "apigatewayv2",
@@ -65,9 +66,11 @@ _MODULES: Final = {
     "ElasticLoadBalancingV2": "elbv2",
     "EMR": "emr",
     "EMRServerless": "emrserverless",
+    "EntityResolution": "entityresolution",
     "Events": "events",
     "EventSchemas": "eventschemas",
     "FIS": "fis",
+    "FraudDetector": "frauddetector",
     "FSx": "fsx",
     "GlobalAccelerator": "globalaccelerator",
     "Glue": "glue",
@@ -84,6 +87,7 @@ _MODULES: Final = {
     "Logs": "logs",
     "MemoryDB": "memorydb",
     "MSK": "msk",
+    "MWAA": "mwaa",
     "Neptune": "neptune",
     "NetworkFirewall": "networkfirewall",
     "OpenSearchService": "opensearch",
@@ -108,6 +112,7 @@ _MODULES: Final = {
     "SSM": "ssm",
     "StepFunctions": "stepfunctions",
     "Synthetics": "synthetics",
+    "VpcLattice": "vpclattice",
     "WAF": "waf",
     "WAFRegional": "wafregional",
     "WAFv2": "wafv2",

@@ -46,7 +46,7 @@ def test_declared_paths_exist_in_schema(resource_type: str) -> None:
     for path in iter_declared_paths(resource_type):
         shape = schema.root
         for step in path.split("."):
-            shape = shape.element if step == "*" else shape.get_field(step)
+            shape = shape.element if step == "*" and not shape.is_map else shape.get_field(step)
         assert shape.known, f"{resource_type} has no {path}"
 
 

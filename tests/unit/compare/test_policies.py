@@ -137,11 +137,8 @@ def test_omitted_resource_means_the_attached_resource(diff: Diff) -> None:
         assert diff(kind, template, policy_for(Resource=other)).changes
 
 
-def test_stripped_aws_condition_keys_are_not_drift(diff: Diff) -> None:
-    lost = build_policy(Condition={"StringEquals": {}})
-    assert diff_policies(diff, build_policy(), lost) == ()
-    owned = build_policy(Condition={"StringEquals": {"s3:prefix": "a"}})
-    assert diff_policies(diff, owned, lost)
+def test_emptied_condition_operator_is_drift(diff: Diff) -> None:
+    assert diff_policies(diff, build_policy(), build_policy(Condition={"StringEquals": {}}))
 
 
 class TestPrincipalIds:

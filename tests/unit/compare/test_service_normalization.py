@@ -415,10 +415,11 @@ def test_document_types_and_keys_are_significant(diff: Diff) -> None:
         assert diff(kind, template, {"DefinitionString": text}).changes
 
 
-def test_warm_throughput_is_drift_only_if_declared(diff: Diff) -> None:
+def test_warm_throughput_is_drift_only_if_it_is_lower(diff: Diff) -> None:
     before, after = ({"WarmThroughput": {"ReadUnitsPerSecond": units}} for units in (12000, 15000))
     assert diff("AWS::DynamoDB::Table", {}, after, observed=before).changes == ()
-    assert diff("AWS::DynamoDB::Table", before, after, observed=before).changes
+    assert diff("AWS::DynamoDB::Table", before, after, observed=before).changes == ()
+    assert diff("AWS::DynamoDB::Table", after, before, observed=after).changes
 
 
 @pytest.mark.parametrize("names", [[{"a": 1}, {"a": 2}], [["x"], ["y"]], [None, "x"], ["x", "x"]])

@@ -226,20 +226,6 @@ def test_on_demand_shard_count_is_ignored(diff: Diff) -> None:
         assert bool(diff("AWS::Kinesis::Stream", {}, after, observed=before).changes) is drifted
 
 
-def test_shield_managed_waf_rule_is_ignored(diff: Diff) -> None:
-    declared_rule = {"Name": "ours", "Priority": 0, "Action": {"Block": {}}}
-    for priority, drifted in ((10_000_000, False), (1, True)):
-        live = {
-            "Rules": [
-                declared_rule,
-                {"Name": "theirs", "Priority": priority, "OverrideAction": {"Count": {}}},
-            ]
-        }
-        for observed in (None, {"Rules": [declared_rule]}):
-            result = diff("AWS::WAFv2::WebACL", {"Rules": [declared_rule]}, live, observed=observed)
-            assert bool(result.changes) is drifted
-
-
 @pytest.mark.parametrize(("live", "drifted"), [(9, False), (11, True)])
 def test_emr_managed_scaling_is_ignored_within_limits(diff: Diff, live: int, drifted: bool) -> None:
     limits = {"UnitType": "Instances", "MinimumCapacityUnits": 2, "MaximumCapacityUnits": 10}

@@ -65,7 +65,7 @@ USER_ADDED: dict[str, tuple[str, dict[str, Any], str]] = {
         "AWS::S3::Bucket",
         {"BucketEncryption": {"ServerSideEncryptionConfiguration": [
             {"ServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": KEY}}]}},
-        "BucketEncryption.ServerSideEncryptionConfiguration",
+        "BucketEncryption",
     ),
 }  # fmt: skip
 
@@ -109,7 +109,9 @@ SERVICE_DEFAULTS: dict[str, tuple[str, dict[str, Any]]] = {
          "PublicAccessBlockConfiguration": {"BlockPublicAcls": True, "BlockPublicPolicy": True,
                                             "IgnorePublicAcls": True, "RestrictPublicBuckets": True}},
     ),
-    "a key's first policy": ("AWS::KMS::Key", {"KeyPolicy": {"Statement": [PUBLIC_STATEMENT]}}),
+    "a key's first policy": (
+        "AWS::KMS::Key",
+        {"KeyPolicy": {"Statement": [{**PUBLIC_STATEMENT, "Principal": {"AWS": "111122223333"}}]}}),
     "a trail's usual events": (
         "AWS::CloudTrail::Trail",
         {"EventSelectors": [{"ReadWriteType": "All", "IncludeManagementEvents": True, "DataResources": []}]},

@@ -74,12 +74,20 @@ def test_every_sibling_owned_property_has_a_case() -> None:
     declarations = {
         (spec.name, path) for spec in list_types() for path, prop in spec.properties.items() if prop.owned_by
     }
-    by_aws = {("AWS::WAFv2::WebACL", "Rules")}
+    by_aws = {
+        ("AWS::WAFv2::WebACL", "Rules"),
+        ("AWS::ECS::Service", "CapacityProviderStrategy"),
+        *(
+            ("AWS::AutoScaling::AutoScalingGroup", name)
+            for name in ("LoadBalancerNames", "TargetGroupARNs", "TrafficSources")
+        ),
+    }
     assert declarations == by_aws | {(owned.subject, owned.path) for owned in SIBLING_CASES.values()}
 
 
 def test_shield_rule_is_not_removable() -> None:
-    shield_rule = {"Name": "theirs", "Priority": 10_000_000, "OverrideAction": {"Count": {}}}
+    group = {"Arn": "arn:aws:wafv2:eu-west-1:444455556666:regional/rulegroup/ShieldMitigationRuleGroup_1/a"}
+    shield_rule = {"Priority": 10_000_000, "Statement": {"RuleGroupReferenceStatement": group}}
     user_rule = {"Name": "mine", "Priority": 1, "OverrideAction": {"Count": {}}}
     assert list_removals("AWS::WAFv2::WebACL", {"Rules": [shield_rule]}, observed={"Rules": []}) == {}
     (item,) = list_removals(

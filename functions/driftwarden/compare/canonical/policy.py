@@ -31,22 +31,6 @@ class UnorderedList(list[Any]):
     """A list in a canonical policy that is compared without regard to order."""
 
 
-class ConditionKeys(dict[str, Any]):
-    """The keys of one condition operator."""
-
-    def were_stripped_from(self, aws: Any) -> bool:
-        """Return whether all keys start with `aws:` and the live operator is empty.
-
-        IAM never stores an empty operator, so a filter meant for `aws:` tags removed the keys.
-        """
-        return (
-            aws == {}
-            and isinstance(aws, Mapping)
-            and bool(self)
-            and all(key.startswith("aws:") for key in self)
-        )
-
-
 def is_policy(value: Any) -> bool:
     """Return whether the value is a mapping with a `Statement` whose entries all have an `Effect`."""
     if not isinstance(value, Mapping) or "Statement" not in value:
@@ -185,10 +169,10 @@ def _normalize_account(item: Any) -> Any:
 def _normalize_condition(keys: Any) -> Any:
     if not isinstance(keys, Mapping):
         return keys
-    return ConditionKeys(
-        (key.lower(), UnorderedList(_to_unique_list([_stringify(item) for item in _to_unique_list(value)])))
+    return {
+        key.lower(): UnorderedList(_to_unique_list([_stringify(item) for item in _to_unique_list(value)]))
         for key, value in keys.items()
-    )
+    }
 
 
 def _stringify(item: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Canonical form of tag lists and tag maps, without AWS-generated tags."""
+"""Canonical form of tag lists and tag maps."""
 
 from __future__ import annotations
 
@@ -6,18 +6,20 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.resources.spec.tags import is_aws_managed_tag
 
 TAG_FIELD_NAMES = (("Key", "Value"), ("key", "value"), ("TagKey", "TagValue"))
+
+_OWNER_FIELDS = ("ResourceId", "ResourceType")
+"""Fields in which EC2 and Auto Scaling name the tagged resource (TagDescription reference)."""
 
 NormalizedTags = dict[str, tuple[Any, Any]]
 """Maps a tag key to its value and any extra fields, such as `PropagateAtLaunch`."""
 
 
 def normalize_tags(value: Any) -> NormalizedTags | None:
-    """Return the user-defined tags by key, or None if the value is not a tag list or tag map.
+    """Return the tags by key, or None if the value is not a tag list or tag map.
 
-    A property named `Tags` can also contain conditions on tags.
+    A property named `Tags` can also contain conditions on tags, which may repeat a key.
     """
     if isinstance(value, Mapping):
         if any(isinstance(text, Mapping | list) for text in value.values()):
@@ -32,10 +34,9 @@ def normalize_tags(value: Any) -> NormalizedTags | None:
         return None
     normalized: NormalizedTags = {}
     for key, text, extra_fields in pairs:
-        if not isinstance(key, str):
+        if not isinstance(key, str) or key in normalized:
             return None
-        if not is_aws_managed_tag(key):
-            normalized[key] = ("" if text is None else stringify_scalar(text), extra_fields)
+        normalized[key] = ("" if text is None else stringify_scalar(text), extra_fields)
     return normalized
 
 
@@ -47,7 +48,7 @@ def _parse_entry(item: Any) -> tuple[Any, Any, Any] | None:
             extra_fields = {
                 name: stringify_scalar(field_value)
                 for name, field_value in item.items()
-                if name not in (key, value)
+                if name not in (key, value, *_OWNER_FIELDS)
             }
             return item[key], item.get(value), extra_fields or None
     return None

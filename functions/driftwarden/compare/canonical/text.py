@@ -23,19 +23,6 @@ def is_version_prefix(declared: str, live: str) -> bool:
     return bool(stem) and live.startswith(stem + ".")
 
 
-def is_later_minor(before: str, after: str) -> bool:
-    """Return whether `after` is a minor upgrade of `before`, such as `8.0.35` -> `8.0.40`.
-
-    Two-part versions qualify from 10 onwards, as in PostgreSQL: `16.3` -> `16.4` is minor, but `8.0` -> `8.4`
-    is major.
-    """
-    old, new = before.split("."), after.split(".")
-    if old[:-1] != new[:-1] or not all(part.isdecimal() for part in (*old, *new)):
-        return False
-    is_full_version = len(old) > (1 if int(old[0]) >= 10 else 2)  # noqa: PLR2004
-    return is_full_version and int(old[-1]) < int(new[-1])
-
-
 def normalize_schedule(text: str) -> str:
     """Convert a rate expression to minutes: `rate(1 hour)` -> `rate(60)`. Other strings are unchanged."""
     match = RATE.fullmatch(text.strip())

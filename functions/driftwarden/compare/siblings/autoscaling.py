@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
@@ -12,14 +13,16 @@ from driftwarden.resources.spec.siblings import SiblingLookup
 
 
 def is_in_scaling_range(
-    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, aws: Any
+    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, aws: Any, element: Any
 ) -> bool:
-    """Return whether a live number is within the range of a scaling resource in any stack."""
-    get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
-    if get_ranges is None or (value := _parse_number(aws)) is None:
+    """Return whether a live number is within the range of a scaling resource in any stack.
+
+    `element` is the list element that contains the number, if any.
+    """
+    if (value := _parse_number(aws)) is None:
         return False
     stacks: tuple[SiblingLookup, ...] = (context, context.other_stacks)
-    for low, high in (limits for stack in stacks for limits in get_ranges(record, stack)):
+    for low, high in (limits for stack in stacks for limits in _find_ranges(record, stack, pattern, element)):
         minimum, maximum = _parse_number(low), _parse_number(high)
         if minimum is not None and maximum is not None and minimum <= value <= maximum:
             return True
@@ -33,6 +36,22 @@ def get_autoscaled_paths(record: ResourceState, context: ComparisonContext) -> t
         for pattern, get_ranges in get_type_rules(record.resource_type).autoscaled_by.items()
         if next(get_ranges(record, context), None) is not None
     )
+
+
+def is_element_scaled(
+    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, element: Any
+) -> bool:
+    """Return whether a scaling resource controls the number at `pattern` in this list element."""
+    return any(_find_ranges(record, context, pattern, element))
+
+
+def _find_ranges(
+    record: ResourceState, context: SiblingLookup, pattern: SchemaPath, element: Any
+) -> Iterator[tuple[Any, Any]]:
+    get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
+    for low, high, *selectors in get_ranges(record, context) if get_ranges else ():
+        if all(matches(element) for matches in selectors):
+            yield low, high
 
 
 def _parse_number(value: Any) -> float | None:

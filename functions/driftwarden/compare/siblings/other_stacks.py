@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
 from typing import Any, Final
 
+from driftwarden.compare.absence import is_unset
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
@@ -121,7 +122,7 @@ class SharedProperty:
             matches = self._differ.matches_template
             if all(any(matches(self.prop.element, entry, item) for entry in known) for item in own):
                 return False
-        elif own in (ABSENT, state) or self._differ.is_unset(self.prop, own):
+        elif own in (ABSENT, state) or is_unset(self._differ.values, self.prop, own):
             return False
         declarations = repr([self._find_declarations(stack) for stack in self._stacks.values()])
         is_masked = any(marker in declarations for marker in _SECRET_MARKERS)

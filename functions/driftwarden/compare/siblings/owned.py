@@ -8,7 +8,7 @@ from typing import Any
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByField, list_or_empty, refers_to
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, list_or_empty, refers_to
 
 TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]
 
@@ -65,7 +65,7 @@ def _remove_nested_sibling_values(
         filtered = remove_sibling_values(
             record, context, prop.get_child(name), baseline.get(name, ABSENT), aws[name], matches
         )
-        if filtered is ABSENT or filtered == []:
+        if filtered is ABSENT or filtered == [] or (filtered == {} and aws[name]):
             del remaining[name]
         else:
             remaining[name] = filtered
@@ -79,7 +79,8 @@ def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
 
 def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bool:
     """Return whether a policy resource in the stack, such as a BucketPolicy, refers to this resource."""
-    policies = (name for name in context.by_type if name.endswith("Policy"))
+    service = record.resource_type.rpartition("::")[0]
+    policies = (name for name in context.by_type if name.startswith(service) and name.endswith("Policy"))
     return any(
         _mentions(value, record)
         for other in context.of_type(*policies)
@@ -93,6 +94,6 @@ def _mentions(value: Any, record: ResourceState) -> bool:
 
 
 def _matches_owned_value(expected: Any, item: Any, prop: PropertyContext, matches: TemplateMatcher) -> bool:
-    if isinstance(expected, MatchByField):
-        return isinstance(item, Mapping) and item.get(expected.field) == expected.value
+    if callable(expected):
+        return bool(expected(item))
     return matches(prop.element, expected, item)

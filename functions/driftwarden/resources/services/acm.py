@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
@@ -34,12 +35,14 @@ CERTIFICATE = ResourceType(
             map_items(pick("DomainName", "ValidationDomain")),
             kind=ComparisonKind.AT_LEAST,
             evidence="AWS returns an entry for every name on the certificate",
+            initial_value=UNKNOWN,
         ),
         "Id": Prop(unreadable_reason="it is an alias of the ARN that identifies the certificate"),
         "KeyAlgorithm": Prop(),
         "SubjectAlternativeNames": Prop(
             kind=ComparisonKind.AT_LEAST,
             evidence="CertificateDetail reference: includes the primary domain name",
+            initial_value=UNKNOWN,
         ),
         "SubjectAlternativeNames.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
         "Tags": Prop(tag_list, response_path="tags"),

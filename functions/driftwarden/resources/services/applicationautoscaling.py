@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import product
 from typing import Any
 
 from driftwarden.core.model import ResourceState
@@ -17,7 +18,11 @@ from driftwarden.resources.spec.children import (
     regional_arn,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import Controller, accept_if
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
+    MatchByField,
+    ScalingRange,
     ScalingRangesFinder,
     SiblingLookup,
     collect_identifiers,
@@ -34,14 +39,18 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
         owns: Returns whether a target's `ResourceId` refers to the resource.
     """
 
-    def find_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+    def find_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
         for target in stack.of_type("AWS::ApplicationAutoScaling::ScalableTarget"):
             parts = (*target.physical_id.split("|"), "", "")
             resource = target.properties.get("ResourceId", parts[0])
             if target.properties.get("ScalableDimension", parts[1]) == dimension and owns(
                 record, str(resource)
             ):
-                yield target.properties.get("MinCapacity"), target.properties.get("MaxCapacity")
+                index = str(resource).partition("/index/")[2]
+                for low, high in product(
+                    _list_bounds(target, "MinCapacity"), _list_bounds(target, "MaxCapacity")
+                ):
+                    yield (low, high, MatchByField("IndexName", index)) if index else (low, high)
 
     return find_ranges
 
@@ -106,11 +115,31 @@ _TARGET_CHILDREN = (
     ),
 )
 
+
+def _list_bounds(target: ResourceState, name: str) -> list[Any]:
+    """Return the declared value of a capacity bound, then the values that scheduled actions set."""
+    actions = list_or_empty(target.properties.get("ScheduledActions"))
+    return [
+        target.properties.get(name),
+        *(get_path(item, f"ScalableTargetAction.{name}") for item in actions),
+    ]
+
+
+def _accept_scheduled(name: str) -> Controller:
+    return accept_if(lambda value: str(value.actual) in map(str, _list_bounds(value.record, name)[1:]))
+
+
 SCALABLE_TARGET = ParentType(
     name="AWS::ApplicationAutoScaling::ScalableTarget",
     service="application-autoscaling",
     children=_TARGET_CHILDREN,
     properties={
+        "MaxCapacity": Prop(
+            controlled_by=_accept_scheduled("MaxCapacity"), evidence="ScalableTargetAction reference"
+        ),
+        "MinCapacity": Prop(
+            controlled_by=_accept_scheduled("MinCapacity"), evidence="ScalableTargetAction reference"
+        ),
         "RoleARN": Prop(kind=ComparisonKind.SERVICE_ROLE, evidence="RegisterScalableTarget reference"),
         "ScheduledActions": Prop(
             kind=KeyedList(("ScheduledActionName",)), evidence="PutScheduledAction reference"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import accept_new_options
 from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
@@ -21,7 +22,9 @@ STACK = ResourceType(
     properties={
         "StorageConnectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "UserSettings": Prop(
-            kind=ComparisonKind.AT_LEAST, evidence="Stack reference: all actions are enabled by default"
+            kind=ComparisonKind.AT_LEAST,
+            evidence="Stack reference: all actions are enabled by default",
+            controlled_by=accept_new_options("Action"),
         ),
     },
 )

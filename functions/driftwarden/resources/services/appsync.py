@@ -128,11 +128,19 @@ GRAPHQL_API = ParentType(
     ),
     children=_API_CHILDREN,
     properties={
-        "AdditionalAuthenticationProviders": Prop(capitalize_keys(), write=_API),
+        "AdditionalAuthenticationProviders": Prop(
+            capitalize_keys(), write=_API, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "ApiType": Prop(),
         "AuthenticationType": Prop(write=_API, warn="callers must use a different authentication type"),
         "EnhancedMetricsConfig": Prop(capitalize_keys(), write=_API),
-        "EnvironmentVariables": Prop(response_path="variables", write=_VARIABLES, unset={}),
+        "EnvironmentVariables": Prop(
+            response_path="variables",
+            write=_VARIABLES,
+            unset={},
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "IntrospectionConfig": Prop(write=_API),
         "LambdaAuthorizerConfig": Prop(capitalize_keys(), write=_API),
         "LogConfig": Prop(capitalize_keys(), empty={}, write=_API),

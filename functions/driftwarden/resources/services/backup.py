@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 BACKUP_PLAN = ResourceType(
@@ -19,7 +19,11 @@ BACKUP_PLAN = ResourceType(
 
 BACKUP_VAULT = ResourceType(
     name="AWS::Backup::BackupVault",
-    properties={"AccessPolicy": Prop(never_defaulted=True, evidence=RECORDED)},
+    properties={
+        "AccessPolicy": Prop(never_defaulted=True, evidence=RECORDED),
+        "LockConfiguration": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "Notifications": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+    },
 )
 
 

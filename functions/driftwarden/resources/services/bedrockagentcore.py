@@ -38,6 +38,12 @@ RUNTIME = ResourceType(
             when=template_declares("Tags"),
         ),
     ),
+    uncaptured=(
+        "CapacityProviderConfiguration",
+        "FilesystemConfigurations",
+        "RequestHeaderConfiguration",
+        "Tags",
+    ),
     properties={
         "AgentRuntimeArtifact": Prop(capitalize_keys()),
         "AgentRuntimeName": Prop(),

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import accept_if, get_setting
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
@@ -12,6 +14,15 @@ BUDGET = ResourceType(
         "Budget.BudgetLimit": Prop(
             rewritten_reason="an auto-adjusting budget resets it each period",
             evidence="AutoAdjustData reference",
+            controlled_by=accept_if(
+                lambda value: (
+                    value.declared is ABSENT
+                    and any(
+                        get_setting(value.record, f"Budget.{name}") is not ABSENT
+                        for name in ("AutoAdjustData", "PlannedBudgetLimits")
+                    )
+                )
+            ),
         ),
         "Budget.FilterExpression.And": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
         "Budget.FilterExpression.Or": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),

@@ -15,10 +15,16 @@ def _is_table(record: ResourceState, resource: str) -> bool:
 TABLE = ResourceType(
     name="AWS::Cassandra::Table",
     properties={
-        f"BillingMode.ProvisionedThroughput.{kind}CapacityUnits": Prop(
-            autoscaled_by=scaled_by(f"cassandra:table:{kind}CapacityUnits", _is_table)
-        )
-        for kind in ("Read", "Write")
+        **{
+            f"BillingMode.ProvisionedThroughput.{kind}CapacityUnits": Prop(
+                autoscaled_by=scaled_by(f"cassandra:table:{kind}CapacityUnits", _is_table)
+            )
+            for kind in ("Read", "Write")
+        },
+        "WarmThroughput": Prop(
+            rewritten_reason="Keyspaces raises it as traffic grows",
+            evidence="Keyspaces Developer Guide, on pre-warming",
+        ),
     },
 )
 

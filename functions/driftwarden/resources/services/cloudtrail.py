@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
@@ -109,6 +109,7 @@ TRAIL = ResourceType(
             not_configured_codes=("ResourceNotFoundException", *_NOT_FOUND_CODES),
         ),
     ),
+    uncaptured=("AdvancedEventSelectors", "AggregationConfigurations"),
     properties={
         "AdvancedEventSelectors": Prop(
             response_path="events.AdvancedEventSelectors",
@@ -175,6 +176,7 @@ DASHBOARD = ResourceType(
 EVENT_DATA_STORE = ResourceType(
     name="AWS::CloudTrail::EventDataStore",
     properties={
+        "AdvancedEventSelectors": Prop(initial_value=UNKNOWN, evidence="CreateEventDataStore reference"),
         "TerminationProtectionEnabled": Prop(default=True, evidence="CreateEventDataStore reference"),
     },
 )

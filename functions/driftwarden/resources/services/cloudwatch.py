@@ -77,6 +77,7 @@ ALARM = ResourceType(
         ),
         build_tag_batch("ListTagsForResource", build_arn_template("cloudwatch", "alarm:{id}")),
     ),
+    uncaptured=("ActionConfiguration", "EvaluationCriteria", "EvaluationWindow", "WarmUpConfiguration"),
     properties={
         "ActionConfiguration": Prop(write=_PUT),
         "ActionsEnabled": Prop(

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.iam_actions import (
     VPC_LOOKUPS,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -195,6 +195,7 @@ PROJECT = ResourceType(
     camel_case_api=True,
     calls=(Call("BatchGetProjects", {"names": ["{id}"]}, result_path="projects.0"),),
     batches=(BatchRead("BatchGetProjects", {"names": RESOURCE_NAMES}, "projects", "name", max_names=100),),
+    uncaptured=("Triggers",),
     properties={
         "Artifacts": Prop(_ARTIFACTS, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
         "AutoRetryLimit": Prop(write=_SETTINGS, unset=0),
@@ -206,7 +207,9 @@ PROJECT = ResourceType(
             write=_SETTINGS,
             serialize=_CACHE,
         ),
-        "ConcurrentBuildLimit": Prop(write=_SETTINGS, unset=-1),
+        "ConcurrentBuildLimit": Prop(
+            write=_SETTINGS, unset=-1, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "Description": Prop(empty="", write=_SETTINGS),
         "EncryptionKey": Prop(
             empty="",
@@ -227,6 +230,9 @@ PROJECT = ResourceType(
         ),
         "LogsConfig": Prop(
             _convert_logs, response_path="main", write=_SETTINGS, serialize=_LOGS, unset=_DEFAULT_LOGS
+        ),
+        "LogsConfig.CloudWatchLogs": Prop(
+            initial_value={"Status": "ENABLED"}, evidence="LogsConfig reference"
         ),
         "Name": Prop(),
         "QueuedTimeoutInMinutes": Prop(write=_SETTINGS, unset=480),

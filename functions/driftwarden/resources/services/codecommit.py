@@ -27,6 +27,7 @@ REPOSITORY = ResourceType(
             when=template_declares("Triggers"),
         ),
     ),
+    uncaptured=("Triggers",),
     properties={
         "KmsKeyId": Prop(empty="", initial_value=UNKNOWN, evidence="CreateRepository reference"),
         "RepositoryDescription": Prop(empty=""),

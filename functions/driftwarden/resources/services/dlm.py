@@ -26,6 +26,7 @@ LIFECYCLE_POLICY = ResourceType(
     service="dlm",
     not_found_codes=("ResourceNotFoundException",),
     calls=(Call("GetLifecyclePolicy", {"PolicyId": "{id}"}, result_path="Policy"),),
+    uncaptured=("CrossRegionCopyTargets", "Exclusions"),
     properties={
         "CopyTags": Prop(response_path="PolicyDetails.CopyTags"),
         "CreateInterval": Prop(response_path="PolicyDetails.CreateInterval"),

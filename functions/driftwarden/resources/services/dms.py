@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 ENDPOINT = ResourceType(
@@ -13,6 +14,7 @@ ENDPOINT = ResourceType(
         "ExtraConnectionAttributes": Prop(
             kind=ComparisonKind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
         ),
+        "S3Settings.EnableStatistics": Prop(initial_value=True, evidence="S3Settings reference"),
     },
 )
 
@@ -22,6 +24,7 @@ REPLICATION_INSTANCE = ResourceType(
         "AllowMajorVersionUpgrade": Prop(
             unreadable_reason="it applies to one update and is not stored", evidence=NOT_IN_RESPONSE
         ),
+        "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
     },
 )

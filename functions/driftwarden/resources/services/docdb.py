@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from driftwarden.resources.services.rds import maintenance
 from driftwarden.resources.services.rds.common import (
     DEPLOY_OPTION,
     MANAGED_PASSWORD,
@@ -68,7 +69,11 @@ DB_CLUSTER = build_cluster_type(
 )
 
 
+GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::DocDB::GlobalCluster")
+
+
 TYPES = (
+    GLOBAL_CLUSTER,
     DB_INSTANCE,
     DB_CLUSTER,
     build_subnet_group_type("AWS::DocDB::DBSubnetGroup", "docdb"),

@@ -8,6 +8,7 @@ from typing import Any
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
@@ -82,6 +83,7 @@ REPOSITORY = ResourceType(
         ),
         build_tag_batch("ListTagsForResource", build_arn_template("ecr", "repository/{id}"), "tags"),
     ),
+    uncaptured=("RepositoryPolicyText",),
     properties={
         "EncryptionConfiguration": Prop(_convert_encryption, empty={"EncryptionType": "AES256"}),
         "ImageScanningConfiguration": Prop(
@@ -116,6 +118,8 @@ REPOSITORY = ResourceType(
                 "images that the recorded policy expires are deleted within a day",
                 lambda desired, live: desired != live and not becomes_empty(desired, live),
             ),
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LifecyclePolicy.RegistryId": Prop(
             unreadable_reason="the registry is always the account's own",

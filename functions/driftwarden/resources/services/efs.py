@@ -123,6 +123,7 @@ FILE_SYSTEM = ParentType(
     ),
     retryable_codes=("IncorrectFileSystemLifeCycleState",),
     children=_FILE_SYSTEM_CHILDREN,
+    uncaptured=("ReplicationConfiguration",),
     properties={
         "AvailabilityZoneName": Prop(),
         "BackupPolicy": Prop(
@@ -203,6 +204,7 @@ ACCESS_POINT = ResourceType(
             status_path="LifeCycleState",
         ),
     ),
+    uncaptured=("AccessPointTags",),
     properties={
         "AccessPointTags": Prop(non_empty(tag_list), response_path="Tags", write=_TAGS),
         "ClientToken": Prop(),

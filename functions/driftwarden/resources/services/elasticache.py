@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -9,12 +10,13 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, is_automatic_upgrade
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
 
@@ -85,6 +87,7 @@ CACHE_CLUSTER = ResourceType(
         _build_tags_call(_CLUSTER_NOT_FOUND),
     ),
     derived_from={"CacheParameterGroupName": ("EngineVersion",)},
+    uncaptured=("LogDeliveryConfigurations",),
     properties={
         "AZMode": Prop(unreadable_reason="the API returns the zones, but not how they were chosen"),
         "AutoMinorVersionUpgrade": Prop(
@@ -101,6 +104,8 @@ CACHE_CLUSTER = ResourceType(
             write=_MODIFY,
             warn="cached data is lost while the engine is replaced",
             refuse=RevertWarning("the engine cannot be downgraded to an older version", downgrades),
+            controlled_by=accept_if(is_automatic_upgrade),
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "IpDiscovery": Prop(write=_MODIFY),
         "LogDeliveryConfigurations": Prop(
@@ -206,15 +211,30 @@ USER = ResourceType(
 
 _is_group: Final = match_resource_id("replication-group", "ReplicationGroupId")
 
+
+def _is_failover_node(value: ControlledValue) -> bool:
+    """Match a node of the group, any of which automatic failover can promote."""
+    is_member = re.fullmatch(rf"{re.escape(value.record.physical_id)}(-\d+)+", str(value.actual)) is not None
+    return is_member and value.is_enabled("AutomaticFailoverEnabled")
+
+
 REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::ReplicationGroup",
     properties={
+        "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
+        "PrimaryClusterId": Prop(
+            controlled_by=accept_if(_is_failover_node), evidence="TestFailover reference"
+        ),
         "ReplicasPerNodeGroup": Prop(
             autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
         ),
+        "SnapshottingClusterId": Prop(
+            controlled_by=accept_if(_is_failover_node), evidence="TestFailover reference"
+        ),
     },
 )
+
 
 TYPES = (CACHE_CLUSTER, REPLICATION_GROUP, SUBNET_GROUP, USER)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
@@ -24,7 +24,11 @@ LOAD_BALANCER = ResourceType(
     properties={
         "Instances": Prop(owned_by=_find_autoscaled_instances),
         "Listeners": Prop(kind=KeyedList(("LoadBalancerPort",)), evidence=SCHEMA_DESCRIPTION),
-        "Policies": Prop(kind=KeyedList(("PolicyName",)), evidence="CreateLoadBalancerPolicy reference"),
+        "Policies": Prop(
+            kind=KeyedList(("PolicyName",)),
+            evidence="CreateLoadBalancerPolicy reference",
+            initial_value=UNKNOWN,
+        ),
     },
 )
 

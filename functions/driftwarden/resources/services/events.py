@@ -35,7 +35,7 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -179,8 +179,8 @@ RULE = ResourceType(
         "EventBusName": Prop(_omit_default_bus, default="default", evidence="PutRule reference"),
         "EventPattern": Prop(json_document, write=_RULE),
         "Name": Prop(),
-        "RoleArn": Prop(write=_RULE),
-        "ScheduleExpression": Prop(write=_RULE),
+        "RoleArn": Prop(write=_RULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "ScheduleExpression": Prop(write=_RULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "State": Prop(
             default="ENABLED",
             write=_RULE,
@@ -200,10 +200,14 @@ RULE = ResourceType(
             warn=RevertWarning("targets that are not in the baseline stop receiving events", _loses_targets),
             evidence="PutTargets reference",
         ),
+        "Targets.*.DeadLetterConfig": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "Targets.*.EcsParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
         ),
+        "Targets.*.Input": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "Targets.*.InputPath": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "Targets.*.InputTransformer": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
     writes=(_RULE, _TARGETS, _RULE_TAGS),
 )

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
@@ -184,6 +184,7 @@ LOG_GROUP = ParentType(
         build_tag_batch("ListTagsForResource", build_arn_template("logs", "log-group:{id}"), "tags"),
     ),
     children=_LOG_GROUP_CHILDREN,
+    uncaptured=("ResourcePolicyDocument",),
     properties={
         "BearerTokenAuthenticationEnabled": Prop(
             empty=False,
@@ -221,6 +222,8 @@ LOG_GROUP = ParentType(
             write=_ASSOCIATE_KMS_KEY,
             remove=_DISASSOCIATE_KMS_KEY,
             warn="existing log events still need the current key",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LogGroupClass": Prop(refuse="the log class cannot be changed after creation"),
         "LogGroupName": Prop(),

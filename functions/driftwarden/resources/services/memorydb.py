@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.resources.services.elasticache import normalize_access_string
-from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 USER = ResourceType(
@@ -12,4 +13,15 @@ USER = ResourceType(
 )
 
 
-TYPES = (USER,)
+CLUSTER = ResourceType(
+    name="AWS::MemoryDB::Cluster",
+    properties={
+        "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION)
+    },
+)
+
+
+TYPES = (
+    CLUSTER,
+    USER,
+)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from driftwarden.resources.services.rds import maintenance
 from driftwarden.resources.services.rds.common import ROLES, build_subnet_group_type
 from driftwarden.resources.services.rds.docdb_neptune import (
     MODIFY_CLUSTER,
@@ -52,4 +53,12 @@ DB_CLUSTER = build_cluster_type(
     },
 )
 
-TYPES = (DB_INSTANCE, DB_CLUSTER, build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune"))
+GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::Neptune::GlobalCluster")
+
+
+TYPES = (
+    GLOBAL_CLUSTER,
+    DB_INSTANCE,
+    DB_CLUSTER,
+    build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune"),
+)

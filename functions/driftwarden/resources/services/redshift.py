@@ -3,12 +3,23 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.controllers import accept_if, get_setting
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
     properties={
+        "AvailabilityZone": Prop(
+            controlled_by=accept_if(
+                lambda value: (
+                    value.is_enabled("AvailabilityZoneRelocation")
+                    or value.is_enabled("MultiAZ")
+                    or get_setting(value.record, "AvailabilityZoneRelocationStatus") == "enabled"
+                )
+            ),
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "ClusterType": Prop(
             unreadable_reason="derived from the number of nodes", evidence="Cluster reference: no such field"
         ),

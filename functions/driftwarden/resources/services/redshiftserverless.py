@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import accept_new_options
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 WORKGROUP = ResourceType(
     name="AWS::RedshiftServerless::Workgroup",
     properties={
         "ConfigParameters": Prop(
-            kind=ComparisonKind.AT_LEAST, evidence="the service returns all parameters, including defaults"
+            kind=ComparisonKind.AT_LEAST,
+            evidence="the service returns all parameters, including defaults",
+            controlled_by=accept_new_options("ParameterKey"),
+            initial_value=UNKNOWN,
         )
     },
 )

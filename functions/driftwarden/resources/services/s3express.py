@@ -97,6 +97,12 @@ DIRECTORY_BUCKET = ResourceType(
             "s3express:GetMetricsConfiguration",
         ),
     ),
+    uncaptured=(
+        "BucketEncryption",
+        "InventoryConfigurations",
+        "LifecycleConfiguration",
+        "MetricsConfigurations",
+    ),
     properties={
         "BucketEncryption": Prop(
             _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),

@@ -92,6 +92,12 @@ TABLE_BUCKET = ResourceType(
             "StorageClass", "StorageClassConfiguration", "storageClassConfiguration.storageClass"
         ),
     ),
+    uncaptured=(
+        "EncryptionConfiguration",
+        "MetricsConfiguration",
+        "ReplicationConfiguration",
+        "UnreferencedFileRemoval",
+    ),
     properties={
         "EncryptionConfiguration": Prop(
             pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"), response_path="EncryptionConfiguration"
@@ -188,6 +194,7 @@ TABLE = ResourceType(
             "StorageClass", "class", "storageClassConfiguration.storageClass", "StorageClassConfiguration"
         ),
     ),
+    uncaptured=("Compaction", "SnapshotManagement"),
     properties={
         "Compaction": Prop(
             _build_maintenance_converter(_COMPACTION, TargetFileSizeMB="targetFileSizeMB"),

@@ -11,6 +11,7 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -56,12 +57,14 @@ SCHEDULE = ResourceType(
     calls=(Call("GetSchedule", {"Name": "{id}", "GroupName": _get_declared_group}),),
     properties={
         "Description": Prop(write=_SCHEDULE),
-        "EndDate": Prop(iso_time, write=_SCHEDULE),
+        "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "FlexibleTimeWindow": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", _is_emptied)
         ),
         "GroupName": Prop(read=_read_group),
-        "KmsKeyArn": Prop(dependent_actions=KEY_USE, write=_SCHEDULE),
+        "KmsKeyArn": Prop(
+            dependent_actions=KEY_USE, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "Name": Prop(),
         "ScheduleExpression": Prop(
             write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", _is_emptied)

@@ -23,4 +23,16 @@ MAIL_MANAGER_INGRESS_POINT = ResourceType(
 )
 
 
-TYPES = (CONFIGURATION_SET_EVENT_DESTINATION, MAIL_MANAGER_INGRESS_POINT)
+CONFIGURATION_SET = ResourceType(
+    name="AWS::SES::ConfigurationSet",
+    properties={"SendingOptions.SendingEnabled": Prop(initial_value=True, evidence=RECORDED)},
+)
+
+
+EMAIL_IDENTITY = ResourceType(
+    name="AWS::SES::EmailIdentity",
+    properties={"DkimAttributes.SigningEnabled": Prop(initial_value=True, evidence=RECORDED)},
+)
+
+
+TYPES = (EMAIL_IDENTITY, CONFIGURATION_SET, CONFIGURATION_SET_EVENT_DESTINATION, MAIL_MANAGER_INGRESS_POINT)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.children import (
     DeclaredBy,
     ParentType,
@@ -131,7 +131,13 @@ QUEUE = ParentType(
             warn="dead-letter handling of failed messages changes",
             evidence=RECORDED,
         ),
-        "SqsManagedSseEnabled": Prop(flag, write=_SQS_MANAGED_ENCRYPTION, unset=True),
+        "SqsManagedSseEnabled": Prop(
+            flag,
+            write=_SQS_MANAGED_ENCRYPTION,
+            unset=True,
+            initial_value=lambda live: UNKNOWN if live.get("KmsMasterKeyId") or not live else True,
+            evidence=RECORDED,
+        ),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "VisibilityTimeout": Prop(number, default=30, write=_ATTRIBUTES),
     },

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import binascii
+import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import rename_fields, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
 _StatementConverter = Callable[[Mapping[str, Any], Any], Any]
@@ -127,12 +130,35 @@ def _convert_to_count_overrides(rules: list[Mapping[str, Any]]) -> dict[str, Any
     return {"RuleActionOverrides": [{**rule, "ActionToUse": {"Count": {}}} for rule in rules]}
 
 
-_EXCLUDED = Prop(successor=_convert_to_count_overrides, evidence="ManagedRuleGroupStatement reference")
+_EXCLUDED = Prop(
+    never_defaulted=True,
+    successor=_convert_to_count_overrides,
+    evidence="ManagedRuleGroupStatement reference",
+)
 
 
-def _match_shield_rule(_: ResourceState, __: SiblingLookup) -> Iterator[MatchByField]:
-    """Match the mitigation rule that Shield Advanced adds to protected web ACLs at a fixed priority."""
-    yield MatchByField("Priority", 10_000_000)
+_SHIELD_PRIORITY: Final = 10_000_000
+_SHIELD_GROUP: Final = re.compile(
+    r":(?P<owner>\d+):\w+/rulegroup/ShieldMitigationRuleGroup_(?P<customer>\d*)"
+)
+
+
+def _match_shield_rule(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
+    """Match the rule that Shield Advanced adds: a reference to its own rule group, at a fixed priority."""
+
+    def is_shield_rule(rule: Any) -> bool:
+        reference = get_path(rule, "Statement.RuleGroupReferenceStatement")
+        fields = [item for item in reference.values() if item] if isinstance(reference, Mapping) else []
+        group = _SHIELD_GROUP.search(str(fields[0])) if len(fields) == 1 else None
+        if (
+            group is None
+            or group["owner"] == group["customer"]
+            or f":{group['owner']}:" in record.physical_id
+        ):
+            return False
+        return rule.get("Priority") == _SHIELD_PRIORITY and get_path(rule, "OverrideAction.Count") is ABSENT
+
+    yield is_shield_rule
 
 
 WEB_ACL = ResourceType(
@@ -150,6 +176,7 @@ WEB_ACL = ResourceType(
             not_configured_codes=("WAFNonexistentItemException",),
         ),
     ),
+    uncaptured=("ApplicationConfig", "DataProtectionConfig", "MonetizationConfig"),
     properties={
         "ApplicationConfig": Prop(),
         "AssociationConfig": Prop(),
@@ -169,7 +196,19 @@ WEB_ACL = ResourceType(
             evidence="Rule reference; AWS Shield Advanced, automatic application layer DDoS mitigation",
         ),
         "Rules.*.Statement.ManagedRuleGroupStatement.ExcludedRules": _EXCLUDED,
+        "Rules.*.Statement.ManagedRuleGroupStatement.RuleActionOverrides": Prop(
+            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
+        "Rules.*.Statement.ManagedRuleGroupStatement.ScopeDownStatement": Prop(
+            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
+        "Rules.*.Statement.RateBasedStatement.ScopeDownStatement": Prop(
+            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "Rules.*.Statement.RuleGroupReferenceStatement.ExcludedRules": _EXCLUDED,
+        "Rules.*.Statement.RuleGroupReferenceStatement.RuleActionOverrides": Prop(
+            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "Scope": Prop(read=_get_scope),
         "Tags": Prop(tag_list, response_path="tags"),
         "TokenDomains": Prop(empty=[]),
@@ -182,6 +221,8 @@ WEB_ACL = ResourceType(
 RULE_GROUP = ResourceType(
     name="AWS::WAFv2::RuleGroup",
     properties={
+        "AvailableLabels": Prop(initial_value=UNKNOWN, evidence="RuleGroup reference"),
+        "ConsumedLabels": Prop(initial_value=UNKNOWN, evidence="RuleGroup reference"),
         "Rules": Prop(kind=KeyedList(("Priority",)), evidence="Rule reference"),
     },
 )

@@ -26,18 +26,25 @@ class MatchByField:
     field: str
     value: Any
 
+    def __call__(self, element: Any) -> bool:
+        """Return whether the element matches."""
+        return isinstance(element, Mapping) and element.get(self.field) == self.value
+
 
 ALL_ELEMENTS: Final = object()
 """Marks the whole list as owned by a sibling, unless the template declares it."""
 
 OwnedElementsFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[Any]]
-"""Yields the sibling-owned elements of a list: template values, MatchByField or ALL_ELEMENTS.
+"""Yields the sibling-owned elements of a list: template values, predicates, MatchByField or ALL_ELEMENTS.
 
 For a property that is not a list, it yields the value that the sibling sets.
 """
 
-ScalingRangesFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[tuple[Any, Any]]]
-"""Yields the (minimum, maximum) ranges within which auto scaling may change a number."""
+ScalingRange: TypeAlias = tuple[Any, Any] | tuple[Any, Any, MatchByField]
+"""Minimum and maximum. For a number inside a list, optionally the one element that the range applies to."""
+
+ScalingRangesFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[ScalingRange]]
+"""Yields the ranges within which auto scaling may change a number."""
 
 
 def scaled_between(block: str, low: str, high: str) -> ScalingRangesFinder:

@@ -2,12 +2,27 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
-SERVICE_KEYS: Final = frozenset({"AmazonECSManaged", "AmazonECSCreated", "awsApplication"})
-SERVICE_PREFIXES: Final = ("aws:", "eks:", "elasticbeanstalk:", "dlm:")
-"""Tags that services add to customer resources (developer guides of ECS, EKS, Elastic Beanstalk, DLM
-and myApplications). `aws:` is reserved for AWS as a whole (Tagging AWS resources, "Tag naming limits").
+from driftwarden.core.model import ResourceState
+
+_COMPUTE: Final = ("AWS::EC2::", "AWS::AutoScaling::", "AWS::ElasticLoadBalancing")
+
+_SERVICE_TAGS: Final[Mapping[str, tuple[str, ...]]] = {
+    "AmazonECSCreated": ("",),
+    "AmazonECSManaged": ("",),
+    "awsApplication": ("",),
+    "AWSBatchServiceTag": (*_COMPUTE, "AWS::ECS::"),
+    "CodeDeployProvisioningDeploymentId": _COMPUTE,
+    "LogDeliveryEnabled": ("AWS::KinesisFirehose::",),
+    "dlm:": ("AWS::EC2::",),
+    "eks:": (*_COMPUTE, "AWS::EKS::"),
+    "elasticbeanstalk:": (*_COMPUTE, "AWS::ElasticBeanstalk::"),
+}
+"""Tag keys and `prefix:`es that services add, with the prefixes of the resource types that receive them.
+
+See the guides of ECS, myApplications, Batch, CodeDeploy, CloudWatch Logs, DLM, EKS and Elastic Beanstalk.
 """
 
 
@@ -16,6 +31,20 @@ def is_tag_property(name: str) -> bool:
     return name.lower().endswith("tags") or name == "TagList"
 
 
-def is_aws_managed_tag(key: str) -> bool:
-    """Return whether the tag key is set by an AWS service."""
-    return key.lower().startswith(SERVICE_PREFIXES) or key in SERVICE_KEYS
+def is_aws_managed_tag(key: str, record: ResourceState) -> bool:
+    """Return whether an AWS service maintains this tag of a resource.
+
+    Only AWS can write `aws:` keys (Tagging AWS resources, "Tag naming limits"). Users can write the other
+    service tags too, so those belong to the user if the template declares them.
+    """
+    prefix, colon, _ = key.partition(":")
+    if colon and prefix.lower() == "aws":
+        return True
+    tagged_types = _SERVICE_TAGS.get(prefix + colon, ())
+    return record.resource_type.startswith(tagged_types) and not _contains_key(record.properties, key)
+
+
+def _contains_key(value: Any, key: str) -> bool:
+    if isinstance(value, Mapping):
+        return key in value or _contains_key(list(value.values()), key)
+    return any(_contains_key(item, key) for item in value) if isinstance(value, list) else bool(value == key)

@@ -19,20 +19,29 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum
-from typing import Any, Literal, TypeAlias
+from typing import Any
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.comparison import ComparisonMode
-from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.controllers import Controller
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite, Write, as_is
 
-
-def as_is(value: Any) -> Any:
-    """Return the value unchanged."""
-    return value
+__all__ = [
+    "AnyWrite",
+    "Call",
+    "CustomWrite",
+    "ListWrite",
+    "Prop",
+    "ResourceType",
+    "TagWrite",
+    "Unset",
+    "Write",
+    "as_is",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,138 +89,6 @@ class Call:
     action: str = ""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Write:
-    """An API operation that reverts properties, called only if one of them drifted.
-
-    It sends the properties that name it as `write`. Used as a property's `remove`, it sends only `params`.
-    `style` selects the request body:
-
-        patch    only drifted properties; for APIs that keep omitted fields
-        whole    also undrifted ones, with live values; for APIs that reset omitted or linked fields
-        put      like `whole`, but omits unconfigured properties; for APIs that overwrite everything
-        each     one request per drifted property; the value goes in its field or in `{value}`
-        bare     only `params` and what `finalize_request` adds; for example start/stop operations
-        changes  patch operations; `Prop.request_path` is a JSON pointer, `unset=None` removes it
-
-    Attributes:
-        operation: API operation name.
-        params: Parameters that identify the resource, as in `Call`. Style `each` also provides `{member}` and
-            `{value}`.
-        style: See above.
-        request_path: Dotted request field that wraps the properties or patch operations.
-        when: Condition for sending the request.
-        check: Raises UpdateFailed if the request must not be sent.
-        finalize_request: Adds or removes dependent fields. An empty result is not sent.
-        wait_until: After the request, the main call is polled until this returns true.
-        already_applied_codes: Error codes that mean the change is already in effect.
-        service: boto3 service name, if it differs from the type's.
-        action: IAM action, if it is not `prefix:operation`.
-    """
-
-    operation: str
-    params: Mapping[str, Any] | Callable[[ResourceRead], Any] = field(default_factory=dict)
-    _: KW_ONLY
-    style: Literal["patch", "whole", "put", "each", "bare", "changes"] = "patch"
-    request_path: str = ""
-    when: Callable[[ResourceUpdate], bool] | None = None
-    check: Callable[[ResourceUpdate], None] | None = None
-    finalize_request: Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]] | None = None
-    wait_until: Callable[[ResourceUpdate], bool] | None = None
-    already_applied_codes: tuple[str, ...] = ()
-    service: str = ""
-    action: str = ""
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class TagWrite:
-    """The tag and untag operations of a resource type.
-
-    Only the difference is sent, removals first. AWS-managed keys (`aws:...`) are never changed.
-
-    Attributes:
-        tag: Operation that sets tags.
-        untag: Operation that removes tags.
-        params: Parameters that identify the resource in both operations.
-        tags_path: Dotted request field for the tags to set.
-        keys_path: Dotted request field for the keys to remove.
-        serialize_tags: Converts `[{Key, Value}]` to the request format.
-        serialize_keys: Converts a list of keys to the request format.
-        service: boto3 service name, if it differs from the type's.
-        actions: IAM actions of both operations, if they are not `prefix:operation`.
-    """
-
-    tag: str
-    untag: str
-    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
-    _: KW_ONLY
-    tags_path: str = "Tags"
-    keys_path: str = "TagKeys"
-    serialize_tags: Callable[[Any], Any] = tag_list
-    serialize_keys: Callable[[list[str]], Any] = as_is
-    service: str = ""
-    actions: tuple[str, str] | None = None
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class ListWrite:
-    """The operations that add and remove elements of a list property.
-
-    Only the difference is sent, additions first.
-
-    Attributes:
-        add: Operation that adds elements. If equal to `remove`, one request carries all changes.
-        remove: Operation that removes elements. If empty, extra live elements are kept.
-        params: Parameters that identify the resource in both operations.
-        key: Field that identifies an element. By default, whole elements are compared.
-        add_path: Dotted request field for an added element. By default, its fields are sent directly.
-        remove_path: Request field for a removed element or its key. Defaults to `key`, then `add_path`.
-        batched: True to send all elements in one request, or the maximum number per request.
-        check: Raises UpdateFailed if no request may be sent.
-        already_removed_codes: Error codes that mean the element is already removed.
-        limit_exceeded_code: Error code for a full list. An extra element is then removed first.
-        wait_until: After each request, the main call is polled until this returns true.
-    """
-
-    add: str
-    remove: str
-    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
-    _: KW_ONLY
-    key: str = ""
-    add_path: str = ""
-    remove_path: str = ""
-    batched: bool | int = False
-    check: Callable[[ResourceUpdate], None] | None = None
-    already_removed_codes: tuple[str, ...] = ()
-    limit_exceeded_code: str = ""
-    wait_until: Callable[[ResourceUpdate], bool] | None = None
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class CustomWrite:
-    """A function that reverts properties with several dependent requests.
-
-    Use `Write` for a single request.
-
-    Attributes:
-        run: Called if one of its properties drifted. Sends requests with `ResourceUpdate.call`.
-        calls: Operations it may call: names, or `Write`s with only operation, service and action.
-        check: Raises UpdateFailed if it must not run.
-        can_unset: Whether it can also unset its properties.
-        writes_all_properties: Whether it handles every property, including those without a `Prop`.
-    """
-
-    run: Callable[[ResourceUpdate], None]
-    calls: tuple[Write | str, ...] = ()
-    _: KW_ONLY
-    check: Callable[[ResourceUpdate], None] | None = None
-    can_unset: bool = True
-    writes_all_properties: bool = False
-
-
-AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"
-
-
 class Unset(Enum):
     """Sentinel for `Prop.unset`: reset the property to its `default`, or else its `empty` value."""
 
@@ -241,7 +118,8 @@ class Prop:
             property transform.
         never_defaulted: AWS never sets the property itself, so an undeclared value is drift.
         initial_value: Value that the service sets if none is declared; UNKNOWN matches any. Unlike a
-            `default`, it is not equivalent to a missing value.
+            `default`, it is not equivalent to a missing value. May be a function of the live resource. For
+            AT_LEAST and ATTRIBUTES lists: the known elements, each identified by its first field.
         unreadable_reason: Why no read returns the declared value. The property is then read only if
             `response_path` or `read` is set.
         partly_compared: The unreadable value is in effect, so a resource that declares it is reported as
@@ -252,6 +130,7 @@ class Prop:
         successor: Maps a deprecated value to the fields that the service returns instead.
         owned_by: Yields the elements that other resources in the stack add.
         autoscaled_by: Yields the ranges within which auto scaling may change the number.
+        controlled_by: Updates the expected value with the changes of a declared controller.
         write: The writes that send it. They run in the order of `ResourceType.writes`.
         remove: The delete call that unsets it.
         request_path: Dotted request field below `Write.request_path`. Defaults to the property's name.
@@ -286,6 +165,7 @@ class Prop:
     successor: Callable[[Any], Mapping[str, Any]] | None = None
     owned_by: OwnedElementsFinder | None = None
     autoscaled_by: ScalingRangesFinder | None = None
+    controlled_by: Controller | None = None
     write: AnyWrite | tuple[AnyWrite, ...] = ()
     remove: Write | None = None
     request_path: str = ""
@@ -308,6 +188,7 @@ class Prop:
             self.successor,
             self.owned_by,
             self.autoscaled_by,
+            self.controlled_by,
         )
         return (
             any(rules)
@@ -359,6 +240,8 @@ class ResourceType:
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
         derived_from: For an undeclared property, the properties whose deployment also changes it.
         to_capture_format: By property, converts `(declared, captured)` to the form that cdkd captures.
+        uncaptured: Removable properties that cdkd's reader never captures. If one is declared and AWS lacks
+            it, that is drift. For other properties it is a template mismatch.
         implied: Defaults that count as declared, because cdkd can capture them before they take effect.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
@@ -380,6 +263,7 @@ class ResourceType:
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     to_capture_format: Mapping[str, Callable[[Any, Any], Any]] = field(default_factory=dict)
+    uncaptured: tuple[str, ...] = ()
     implied: Mapping[str, Any] = field(default_factory=dict)
     writes: tuple[AnyWrite, ...] = ()
     retryable_codes: tuple[str, ...] = ()

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare import compare
+from driftwarden.compare.controllers import apply_controllers
 from driftwarden.core.model import (
     ABSENT,
     Change,
@@ -88,11 +89,14 @@ class SnapshotDiffer:
         )
         if current == before or (encoded := encoder.encode(current)) is None:
             return []
+        _, controlled = apply_controllers(encoder.record, before, result.live or {}, self.scanner.context)
+        before = _drop_new_keys(before, controlled)
         record = replace(encoder.record, properties={}, observed=before)
         comparison = compare(record, before, encoded, self.scanner.context)
         return [
             change
             for change in (*comparison.changes, *comparison.undeclared)
+            if change.path[0] in before
             if not encoder.may_match(change.state, get_value(current, change.path))
         ]
 

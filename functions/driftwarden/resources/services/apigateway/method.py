@@ -16,7 +16,7 @@ from driftwarden.resources.services.apigateway.integration import (
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -93,6 +93,13 @@ METHOD = ResourceType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetMethod", _ID_PARAMS),),
     to_capture_format={"Integration": to_captured_integration, "MethodResponses": to_captured_responses},
+    uncaptured=(
+        "AuthorizationScopes",
+        "OperationName",
+        "RequestModels",
+        "RequestParameters",
+        "RequestValidatorId",
+    ),
     properties={
         "ApiKeyRequired": Prop(
             write=_METHOD,
@@ -109,7 +116,13 @@ METHOD = ResourceType(
             write=_AUTHORIZE,
             warn=RevertWarning("anyone can call the method after the next deployment", becomes("NONE")),
         ),
-        "AuthorizerId": Prop(read=_read_authorizer_id, write=_AUTHORIZE, serialize=as_is),
+        "AuthorizerId": Prop(
+            read=_read_authorizer_id,
+            write=_AUTHORIZE,
+            serialize=as_is,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "HttpMethod": Prop(kind=ComparisonKind.CASELESS, evidence=UNDOCUMENTED),
         "Integration": Prop(
             read=read_integration,
@@ -129,7 +142,9 @@ METHOD = ResourceType(
         "OperationName": Prop(write=_METHOD, unset=""),
         "RequestModels": Prop(write=_METHOD, unset={}),
         "RequestParameters": Prop(write=_METHOD, unset={}),
-        "RequestValidatorId": Prop(write=_METHOD, unset=""),
+        "RequestValidatorId": Prop(
+            write=_METHOD, unset="", never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "ResourceId": Prop(response_path="id.1"),
         "RestApiId": Prop(response_path="id.0"),
     },

@@ -9,17 +9,23 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.spec.converters import capitalize_keys, pick, tag_list, tag_map, to_request_value
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite
 from driftwarden.resources.spec.warnings import RevertWarning
 
 
 def _read_method_settings(reading: ResourceRead) -> Any:
-    """Read only the declared settings; AWS returns every setting for each method."""
+    """Read only the declared settings, if there are any; AWS returns every setting for each method."""
     responses = reading.get("main.methodSettings", {})
     declared = reading.properties.get("MethodSettings")
     if not isinstance(declared, list) or not declared:
-        return ABSENT
+        return [_read_method_setting(_list_all_settings(key), responses) for key in responses] or ABSENT
     return [_read_method_setting(entry, responses) for entry in declared]
+
+
+def _list_all_settings(key: str) -> dict[str, Any]:
+    path, _, method = key.rpartition("/")
+    return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(_SETTINGS)}
 
 
 def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
@@ -94,6 +100,7 @@ STAGE = ResourceType(
     camel_case_api=True,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", {"restApiId": REST_API, "stageName": "{id}"}),),
+    uncaptured=("Tags",),
     properties={
         "AccessLogSetting": Prop(
             _LOG,
@@ -102,6 +109,8 @@ STAGE = ResourceType(
             request_path="/accessLogSettings",
             serialize=lambda setting: {"format": "", **to_request_value(_LOG, setting)},
             unset=None,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "CacheClusterEnabled": Prop(
             write=_STAGE, unset=False, warn="the cache is flushed and takes minutes to update"
@@ -115,8 +124,12 @@ STAGE = ResourceType(
             serialize=lambda canary: {**_CANARY_DEFAULTS, **to_request_value(_CANARY, canary)},
             unset=None,
             warn=RevertWarning("a running canary ends", lambda desired, _: not desired),
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
-        "ClientCertificateId": Prop(write=_STAGE, unset=""),
+        "ClientCertificateId": Prop(
+            write=_STAGE, unset="", never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "DeploymentId": Prop(
             empty="",
             initial_value=UNKNOWN,
@@ -129,13 +142,18 @@ STAGE = ResourceType(
         "Description": Prop(empty="", write=_STAGE),
         "DocumentationVersion": Prop(write=_STAGE, unset=""),
         "MethodSettings": Prop(
-            read=_read_method_settings, write=_STAGE, request_path="/", serialize=_serialize_method_settings
+            read=_read_method_settings,
+            write=_STAGE,
+            request_path="/",
+            serialize=_serialize_method_settings,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "RestApiId": Prop(response_path="props.RestApiId"),
         "StageName": Prop(),
         "Tags": Prop(tag_list, write=_TAGS),
         "TracingEnabled": Prop(write=_STAGE, unset=False),
-        "Variables": Prop(write=_STAGE, unset={}),
+        "Variables": Prop(write=_STAGE, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
     writes=(_STAGE, _TAGS),
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 API_KEY = ResourceType(
@@ -20,6 +20,8 @@ USAGE_PLAN = ResourceType(
     name="AWS::ApiGateway::UsagePlan",
     properties={
         "ApiStages": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Quota": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "Throttle": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
 )
 

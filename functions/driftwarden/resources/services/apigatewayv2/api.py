@@ -15,11 +15,13 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     read_only_if,
 )
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import tag_list, tag_map
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -66,6 +68,8 @@ API = ParentType(
             remove=_DELETE_CORS_CONFIGURATION,
             serialize=as_is,
             warn="the web origins that can call the API change",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "Description": Prop(empty="", write=_API),
         "DisableExecuteApiEndpoint": Prop(
@@ -123,8 +127,15 @@ STAGE = ResourceType(
     service="apigatewayv2",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetStage", _STAGE_ID_PARAMS),),
+    uncaptured=("Tags",),
     properties={
-        "AccessLogSettings": Prop(dependent_actions=LOG_DELIVERY, write=_STAGE, remove=_DELETE_ACCESS_LOGS),
+        "AccessLogSettings": Prop(
+            dependent_actions=LOG_DELIVERY,
+            write=_STAGE,
+            remove=_DELETE_ACCESS_LOGS,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "ApiId": Prop(response_path="props.ApiId"),
         "AutoDeploy": Prop(empty=False, write=_STAGE),
         "ClientCertificateId": Prop(write=_STAGE, unset=""),
@@ -137,11 +148,14 @@ STAGE = ResourceType(
             refuse=RevertWarning("a stage requires a deployment", lambda desired, _: not desired),
             rewritten_reason="auto-deploy creates a new deployment on every change",
             evidence="CreateStage reference: autoDeploy",
+            controlled_by=accept_if(lambda value: value.is_enabled("AutoDeploy")),
         ),
         "Description": Prop(empty="", write=_STAGE),
-        "RouteSettings": Prop(write=(_RESET_ROUTE_SETTINGS, _STAGE)),
+        "RouteSettings": Prop(
+            write=(_RESET_ROUTE_SETTINGS, _STAGE), never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "StageName": Prop(),
-        "StageVariables": Prop(write=_STAGE, unset={}),
+        "StageVariables": Prop(write=_STAGE, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Tags": Prop(tag_map, write=_STAGE_TAGS),
     },
     writes=(_DELETE_ACCESS_LOGS, _RESET_ROUTE_SETTINGS, _STAGE, _STAGE_TAGS),

@@ -14,7 +14,7 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     read_only_if,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import CDKD_READER
+from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -81,7 +81,12 @@ ROUTE = ResourceType(
                 "the baseline has no authorization type for the route", lambda desired, _: not desired
             ),
         ),
-        "AuthorizerId": Prop(read=_read_if_authorized("AuthorizerId", ""), write=_AUTHORIZE),
+        "AuthorizerId": Prop(
+            read=_read_if_authorized("AuthorizerId", ""),
+            write=_AUTHORIZE,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "ModelSelectionExpression": Prop(write=_ROUTE),
         "OperationName": Prop(write=_ROUTE, unset=""),
         "RequestModels": Prop(write=_MAPS, unset={}),

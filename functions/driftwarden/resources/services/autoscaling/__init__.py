@@ -1,5 +1,7 @@
 """Amazon EC2 Auto Scaling."""
 
-from driftwarden.resources.services.autoscaling.group import TYPES
+from __future__ import annotations
 
-__all__ = ["TYPES"]
+from driftwarden.resources.services.autoscaling import controllers, group, warm_pool
+
+TYPES = (*group.TYPES, controllers.SCHEDULED_ACTION, warm_pool.WARM_POOL)

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.autoscaling.children import GROUP_CHILDREN
+from driftwarden.resources.services.autoscaling.controllers import (
+    accept_scheduled_size,
+    find_capacity_ranges,
+    find_declared_traffic_sources,
+    find_managed_hooks,
+    find_traffic_source_ids,
+)
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -17,14 +24,10 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import (
-    MatchByField,
-    SiblingLookup,
-    collect_identifiers,
     list_or_empty,
-    refers_to,
 )
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_elements
 
 _NOT_FOUND_CODES = ("ValidationError: AutoScalingGroup name not found",)
@@ -233,28 +236,6 @@ _NOTIFICATIONS = ListWrite(
 _TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 
-def _find_sibling_hooks(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::AutoScaling::LifecycleHook"):
-        if refers_to(other.properties.get("AutoScalingGroupName"), record, "AutoScalingGroupName"):
-            for name in collect_identifiers(other, "LifecycleHookName"):
-                yield MatchByField("LifecycleHookName", name)
-
-
-def _find_scaling_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[Any, Any]]:
-    """Yield (MinSize, MaxSize) if another resource in the stack scales the group."""
-    scalers = stack.of_type("AWS::AutoScaling::ScalingPolicy", "AWS::AutoScaling::ScheduledAction")
-    scaled = any(
-        refers_to(other.properties.get("AutoScalingGroupName"), record, "AutoScalingGroupName")
-        for other in scalers
-    )
-    for provider in stack.of_type("AWS::ECS::CapacityProvider"):
-        settings = provider.properties.get("AutoScalingGroupProvider")
-        arn = settings.get("AutoScalingGroupArn") if isinstance(settings, Mapping) else None
-        scaled = scaled or refers_to(arn, record, "AutoScalingGroupName")
-    if scaled:
-        yield record.baseline.get("MinSize"), record.baseline.get("MaxSize")
-
-
 _RESERVED: Final = "CapacityReservationSpecification.CapacityReservationTarget"
 
 AUTO_SCALING_GROUP = ParentType(
@@ -305,6 +286,7 @@ AUTO_SCALING_GROUP = ParentType(
     update_read_calls=(Call("DescribePolicies"), Call("DescribeScheduledActions")),
     children=GROUP_CHILDREN,
     derived_from={"AvailabilityZones": ("VPCZoneIdentifier",), "DesiredCapacity": ("MinSize", "MaxSize")},
+    uncaptured=("LaunchConfigurationName", "NotificationConfiguration", "PlacementGroup"),
     properties={
         "AutoScalingGroupName": Prop(),
         "AvailabilityZoneDistribution": Prop(write=_GROUP),
@@ -326,7 +308,7 @@ AUTO_SCALING_GROUP = ParentType(
         "DesiredCapacity": Prop(
             write=_GROUP,
             warn=RevertWarning("instances are terminated", decreases),
-            autoscaled_by=_find_scaling_ranges,
+            autoscaled_by=find_capacity_ranges,
             evidence=SCHEMA_DESCRIPTION,
         ),
         "DesiredCapacityType": Prop(write=_GROUP, unset="units"),
@@ -348,15 +330,17 @@ AUTO_SCALING_GROUP = ParentType(
             warn="new instances are launched from another version",
         ),
         "LifecycleHookSpecificationList": Prop(
-            _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=_find_sibling_hooks
+            _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=find_managed_hooks
         ),
-        "LoadBalancerNames": Prop(empty=[], write=_ATTACH),
+        "LoadBalancerNames": Prop(empty=[], write=_ATTACH, owned_by=find_traffic_source_ids),
         "MaxInstanceLifetime": Prop(write=_GROUP, unset=0),
         "MaxSize": Prop(
             empty=0,
             write=_GROUP,
             unset=ABSENT,
             warn=RevertWarning("instances above it are terminated", decreases),
+            controlled_by=accept_scheduled_size("MaxSize"),
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "MetricsCollection": Prop(
             _convert_metrics,
@@ -366,7 +350,13 @@ AUTO_SCALING_GROUP = ParentType(
             kind=ComparisonKind.SET,
             evidence=TERRAFORM,
         ),
-        "MinSize": Prop(empty=0, write=_GROUP, unset=ABSENT, evidence=CDKD_READER),
+        "MinSize": Prop(
+            empty=0,
+            write=_GROUP,
+            unset=ABSENT,
+            evidence=CDKD_READER,
+            controlled_by=accept_scheduled_size("MinSize"),
+        ),
         "MixedInstancesPolicy": Prop(
             dependent_actions=INSTANCE_LAUNCH,
             write=_GROUP,
@@ -393,19 +383,21 @@ AUTO_SCALING_GROUP = ParentType(
             warn=RevertWarning(
                 "instances are detached from target groups not in the baseline", removes_elements
             ),
+            owned_by=find_traffic_source_ids,
         ),
-        "TerminationPolicies": Prop(empty=[], write=_GROUP, unset=["Default"]),
-        "TrafficSources": Prop(_convert_traffic_sources, response_path="traffic", empty=[], write=_ATTACH),
+        "TerminationPolicies": Prop(
+            empty=[], write=_GROUP, unset=["Default"], initial_value=["Default"], evidence=RECORDED
+        ),
+        "TrafficSources": Prop(
+            _convert_traffic_sources,
+            response_path="traffic",
+            empty=[],
+            write=_ATTACH,
+            owned_by=find_declared_traffic_sources,
+        ),
         "VPCZoneIdentifier": Prop(_split_subnets, empty=[], write=_GROUP, serialize=",".join, unset=ABSENT),
     },
     writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),
 )
 
-WARM_POOL = ResourceType(
-    name="AWS::AutoScaling::WarmPool",
-    evidence="PutWarmPool reference",
-    properties={"MinSize": Prop(default=0), "PoolState": Prop(default="Stopped")},
-)
-
-
-TYPES = (AUTO_SCALING_GROUP, WARM_POOL)
+TYPES = (AUTO_SCALING_GROUP,)

@@ -9,8 +9,11 @@ from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.dynamodb.changes import update_contributor_insights, update_table
 from driftwarden.resources.services.dynamodb.settings import key_and_projection
+from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty
 
 _PROVISIONED: Final = "PROVISIONED"
 _UNITS: Final = "ProvisionedThroughput"
@@ -165,3 +168,33 @@ def _get_capacity_units(table_or_index: Mapping[str, Any]) -> dict[str, Any]:
 def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
     indexes = properties.get("GlobalSecondaryIndexes", ABSENT)
     return {item["IndexName"]: item for item in indexes} if isinstance(indexes, list) else {}
+
+
+def resolve_warm_throughput(value: ControlledValue) -> Any:
+    """Expect the live warm throughput where it grew. DynamoDB raises it with traffic and never lowers it."""
+    return _raise_units(value.expected, value.actual)
+
+
+def resolve_index_warm_throughput(value: ControlledValue) -> Any:
+    """Apply `resolve_warm_throughput` to each index in a list."""
+    if not isinstance(value.expected, list):
+        return value.expected
+    name = "WarmThroughput"
+    live = {str(get_path(index, "IndexName")): get_path(index, name) for index in list_or_empty(value.actual)}
+    return [
+        index
+        if get_path(index, name) is ABSENT
+        else {**index, name: _raise_units(index[name], live.get(str(index.get("IndexName"))))}
+        for index in value.expected
+    ]
+
+
+def _raise_units(expected: Any, actual: Any) -> Any:
+    if not (isinstance(expected, Mapping) and isinstance(actual, Mapping)):
+        return expected
+    return {
+        name: max(units, actual[name])
+        if isinstance(units, int) and isinstance(actual.get(name), int)
+        else units
+        for name, units in expected.items()
+    }

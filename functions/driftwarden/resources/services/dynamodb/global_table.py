@@ -7,6 +7,10 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.dynamodb import changes, replicas
+from driftwarden.resources.services.dynamodb.capacity import (
+    resolve_index_warm_throughput,
+    resolve_warm_throughput,
+)
 from driftwarden.resources.services.dynamodb.children import GLOBAL_TABLE_CHILDREN
 from driftwarden.resources.services.dynamodb.declared import (
     complete_replica,
@@ -33,7 +37,7 @@ from driftwarden.resources.spec.converters import non_empty, pick, tag_list
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError, ResourceDeletedError, get_path
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -306,7 +310,9 @@ GLOBAL_TABLE = ParentType(
             unset=False,
             warn=RevertWarning("deletion protection is disabled", becomes(False)),
         ),
-        "GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "GlobalSecondaryIndexes": Prop(
+            kind=KeyedList(("IndexName",)), evidence=TERRAFORM, controlled_by=resolve_index_warm_throughput
+        ),
         "LocalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
         "Replicas": Prop(
             kind=KeyedList(("Region",)),
@@ -337,6 +343,7 @@ GLOBAL_TABLE = ParentType(
                 changes.changes_ttl_attribute,
             )
         ),
+        "WarmThroughput": Prop(controlled_by=resolve_warm_throughput, evidence=BUG_REPORT),
         "WriteOnDemandThroughputSettings": Prop(
             write=changes.SETTINGS,
             request_path="OnDemandThroughput",

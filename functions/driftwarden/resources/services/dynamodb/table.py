@@ -8,6 +8,10 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.dynamodb import capacity, changes
+from driftwarden.resources.services.dynamodb.capacity import (
+    resolve_index_warm_throughput,
+    resolve_warm_throughput,
+)
 from driftwarden.resources.services.dynamodb.children import TABLE_CHILDREN
 from driftwarden.resources.services.dynamodb.declared import (
     INSIGHTS,
@@ -195,6 +199,7 @@ TABLE = ParentType(
         "GlobalSecondaryIndexes": ("BillingMode",),
         "WarmThroughput": ("BillingMode", "ProvisionedThroughput"),
     },
+    uncaptured=("VectorIndexes",),
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
         "BillingMode": Prop(
@@ -225,6 +230,7 @@ TABLE = ParentType(
                 "the keys and projection of an index can only be set at creation", capacity.changes_index_keys
             ),
             evidence=TERRAFORM,
+            controlled_by=resolve_index_warm_throughput,
         ),
         "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
             "index", "Read"
@@ -239,6 +245,8 @@ TABLE = ParentType(
             dependent_actions=("kinesis:PutRecords",),
             write=_KINESIS_DESTINATION,
             warn="the Kinesis streaming destination is replaced or removed",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LocalSecondaryIndexes": Prop(
             non_empty(map_items(key_and_projection)), kind=KeyedList(("IndexName",)), evidence=TERRAFORM
@@ -326,6 +334,7 @@ TABLE = ParentType(
             serialize=as_is,
             rewritten_reason="DynamoDB raises it as traffic grows",
             evidence=UNDOCUMENTED,
+            controlled_by=resolve_warm_throughput,
         ),
         "WarmThroughput.ReadUnitsPerSecond": Prop(
             refuse=RevertWarning("warm throughput can only rise", decreases)

@@ -27,6 +27,7 @@ INTERNET_GATEWAY = ResourceType(
         Call("DescribeInternetGateways", {"InternetGatewayIds": ["{id}"]}, result_path="InternetGateways.0"),
     ),
     batches=(_INTERNET_GATEWAYS,),
+    uncaptured=("Tags",),
     properties={"Tags": Prop(tag_list, write=TAGS)},
     writes=(TAGS,),
 )
@@ -103,6 +104,7 @@ NAT_GATEWAY = ResourceType(
             match=lambda gateway, _: gateway.get("State") not in {"deleting", "deleted"},
         ),
     ),
+    uncaptured=("AvailabilityZoneAddresses", "SecondaryAllocationIds", "SecondaryPrivateIpAddresses", "Tags"),
     properties={
         "AllocationId": Prop(response_path="NatGatewayAddresses.0.AllocationId"),
         "AvailabilityMode": Prop(default="zonal", evidence="CreateNatGateway reference"),

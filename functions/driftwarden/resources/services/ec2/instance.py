@@ -13,7 +13,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup
+from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
@@ -53,6 +53,20 @@ def _find_sibling_volumes(record: ResourceState, stack: SiblingLookup) -> Iterat
     for other in stack.of_type("AWS::EC2::VolumeAttachment"):
         if other.properties.get("InstanceId") == record.physical_id:
             yield MatchByField("VolumeId", other.properties.get("VolumeId"))
+
+
+def _find_attached_devices(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for volume in list_or_empty(record.properties.get("Volumes")):
+        yield MatchByField("DeviceName", get_path(volume, "Device"))
+    for other in stack.of_type("AWS::EC2::VolumeAttachment"):
+        if other.properties.get("InstanceId") == record.physical_id:
+            yield MatchByField("DeviceName", other.properties.get("Device"))
+
+
+def _find_attached_interfaces(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::EC2::NetworkInterfaceAttachment"):
+        if other.properties.get("InstanceId") == record.physical_id:
+            yield MatchByField("NetworkInterfaceId", other.properties.get("NetworkInterfaceId"))
 
 
 INSTANCE = ResourceType(
@@ -98,11 +112,15 @@ INSTANCE = ResourceType(
         "CreditSpecification": ("InstanceType",),
         "SecurityGroups": ("SecurityGroupIds",),
     },
+    uncaptured=("HostId", "SsmAssociations", "UserData", "Volumes"),
     properties={
         "Affinity": Prop(response_path="Placement.Affinity"),
         "AvailabilityZone": Prop(response_path="Placement.AvailabilityZone"),
         "BlockDeviceMappings": Prop(
-            read=parts.read_block_devices, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
+            read=parts.read_block_devices,
+            kind=ComparisonKind.AT_LEAST,
+            evidence=UNDOCUMENTED,
+            owned_by=_find_attached_devices,
         ),
         "CpuOptions": Prop(drop_empty_result(pick("CoreCount", "ThreadsPerCore"))),
         "CreditSpecification": Prop(wrap_in("CPUCredits"), response_path="credits", write=_CREDITS),
@@ -175,7 +193,10 @@ INSTANCE = ResourceType(
             write=(_MONITOR, _UNMONITOR),
         ),
         "NetworkInterfaces": Prop(
-            read=parts.read_network_interfaces, kind=KeyedList(("DeviceIndex",)), evidence=TERRAFORM
+            read=parts.read_network_interfaces,
+            kind=KeyedList(("DeviceIndex",)),
+            evidence=TERRAFORM,
+            owned_by=_find_attached_interfaces,
         ),
         "PlacementGroupName": Prop(non_empty(), response_path="Placement.GroupName"),
         "PrivateDnsNameOptions": Prop(
@@ -197,7 +218,13 @@ INSTANCE = ResourceType(
             refuse=RevertWarning("it would be left without any security group", becomes_empty),
         ),
         "SecurityGroups": Prop(drop_empty_result(pluck("GroupName"))),
-        "SourceDestCheck": Prop(write=_INSTANCE_ATTRIBUTE, request_path="SourceDestCheck.Value", unset=True),
+        "SourceDestCheck": Prop(
+            write=_INSTANCE_ATTRIBUTE,
+            request_path="SourceDestCheck.Value",
+            unset=True,
+            initial_value=True,
+            evidence=RECORDED,
+        ),
         "SsmAssociations": Prop(
             read=parts.read_ssm_associations, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
         ),
@@ -230,7 +257,10 @@ KEY_PAIR = ResourceType(
 
 NETWORK_INTERFACE = ResourceType(
     name="AWS::EC2::NetworkInterface",
-    properties={"PrivateIpAddresses": Prop(kind=ComparisonKind.AT_LEAST, evidence=SCHEMA_DESCRIPTION)},
+    properties={
+        "PrivateIpAddresses": Prop(kind=ComparisonKind.AT_LEAST, evidence=SCHEMA_DESCRIPTION),
+        "SourceDestCheck": Prop(initial_value=True, evidence=RECORDED),
+    },
 )
 
 

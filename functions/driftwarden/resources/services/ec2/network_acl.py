@@ -27,6 +27,7 @@ NETWORK_ACL = ParentType(
     calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, result_path="NetworkAcls.0"),),
     batches=(_NETWORK_ACLS,),
     children=NETWORK_ACL_CHILDREN,
+    uncaptured=("Tags",),
     properties={"Tags": Prop(tag_list, write=TAGS), "VpcId": Prop()},
     writes=(TAGS,),
 )

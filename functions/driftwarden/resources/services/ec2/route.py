@@ -41,6 +41,7 @@ ROUTE_TABLE = ParentType(
     calls=(Call("DescribeRouteTables", {"RouteTableIds": ["{id}"]}, result_path="RouteTables.0"),),
     batches=(_ROUTE_TABLES,),
     children=ROUTE_TABLE_CHILDREN,
+    uncaptured=("Tags",),
     properties={
         "Routes": Prop(response_path=None, owned_by=_find_sibling_routes),
         "Tags": Prop(tag_list, write=TAGS),
@@ -128,6 +129,7 @@ ROUTE = ResourceType(
         ),
     ),
     batches=(_ROUTE_TABLES,),
+    uncaptured=("OdbNetworkArn",),
     properties={
         "CarrierGatewayId": _TARGET,
         "CoreNetworkArn": _TARGET,

@@ -11,10 +11,11 @@ from driftwarden.resources.services.ec2.children import VPC_CHILDREN
 from driftwarden.resources.services.ec2.tags import TAGS
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.controllers import accept_attached
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -77,6 +78,7 @@ VPC = ParentType(
     ),
     batches=(build_id_batch("DescribeVpcs", "Vpcs", "VpcId", "vpc-id"),),
     children=VPC_CHILDREN,
+    uncaptured=("Tags",),
     properties={
         "CidrBlock": Prop(),
         "EnableDnsHostnames": Prop(
@@ -92,6 +94,8 @@ VPC = ParentType(
             request_path="EnableDnsSupport.Value",
             unset=True,
             warn=RevertWarning("instances can no longer resolve names", becomes(False)),
+            initial_value=True,
+            evidence=RECORDED,
         ),
         "InstanceTenancy": Prop(
             write=_VPC_TENANCY,
@@ -126,6 +130,7 @@ SUBNET = ResourceType(
     not_found_codes=("InvalidSubnetID.NotFound",),
     calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, result_path="Subnets.0"),),
     batches=(build_id_batch("DescribeSubnets", "Subnets", "SubnetId", "subnet-id"),),
+    uncaptured=("Tags",),
     properties={
         "AssignIpv6AddressOnCreation": Prop(
             default=False,
@@ -144,7 +149,12 @@ SUBNET = ResourceType(
             warn=RevertWarning("IPv6-only hosts can no longer reach IPv4-only destinations", becomes(False)),
             evidence="Terraform's aws_subnet: enable_dns64",
         ),
-        "Ipv6CidrBlock": Prop(_find_active_ipv6_block, response_path="Ipv6CidrBlockAssociationSet"),
+        "Ipv6CidrBlock": Prop(
+            _find_active_ipv6_block,
+            response_path="Ipv6CidrBlockAssociationSet",
+            controlled_by=accept_attached("AWS::EC2::SubnetCidrBlock", "SubnetId", "Ipv6CidrBlock"),
+            evidence="AssociateSubnetCidrBlock reference",
+        ),
         "Ipv6Native": Prop(),
         "MapPublicIpOnLaunch": Prop(
             write=_SUBNET_ATTRIBUTE,

@@ -6,23 +6,31 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import ReadError, UpdateFailed
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.ecs.children import CLUSTER_CHILDREN
+from driftwarden.resources.services.ecs.controllers import (
+    is_daemon_count,
+    is_latest_platform,
+    is_released_revision,
+)
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.blue_green import is_other_group_of_pair
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import accept_if, accept_new_default
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.siblings import (
+    ALL_ELEMENTS,
     OwnedElementsFinder,
     SiblingLookup,
     collect_identifiers,
     list_or_empty,
     refers_to,
 )
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 
@@ -122,6 +130,7 @@ CLUSTER = ParentType(
             unset=[{"Name": "containerInsights", "Value": "disabled"}],
             kind=ComparisonKind.SET,
             evidence=TERRAFORM,
+            initial_value=UNKNOWN,
         ),
         "Configuration": Prop(capitalize_keys(), write=_CLUSTER),
         "DefaultCapacityProviderStrategy": Prop(
@@ -237,6 +246,12 @@ def _is_service(record: ResourceState, resource: str) -> bool:
     return name in collect_identifiers(record, "ServiceName") and cluster == declared
 
 
+def _find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
+    """A service without a launch type inherits the cluster's default strategy when it is created."""
+    if "LaunchType" not in record.properties and record.observed is None:
+        yield ALL_ELEMENTS
+
+
 SERVICE = ResourceType(
     name="AWS::ECS::Service",
     service="ecs",
@@ -261,14 +276,20 @@ SERVICE = ResourceType(
     ),
     update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
     evidence="UpdateService reference",
+    uncaptured=("VpcLatticeConfigurations",),
     properties={
-        "AvailabilityZoneRebalancing": Prop(write=_SERVICE),
+        "AvailabilityZoneRebalancing": Prop(
+            write=_SERVICE,
+            controlled_by=accept_new_default("DISABLED", "ENABLED"),
+            evidence="ECS Developer Guide: enabled for eligible services from September 2025",
+        ),
         "CapacityProviderStrategy": Prop(
             read=_read_capacity_providers,
             write=_SERVICE,
             serialize=capitalize_keys(),
             unset=[],
             warn=_REDEPLOY_WARNING,
+            owned_by=_find_default_strategy,
         ),
         "Cluster": Prop(response_path="clusterArn"),
         "DeploymentConfiguration": Prop(capitalize_keys("hookDetails"), write=_SERVICE),
@@ -285,6 +306,8 @@ SERVICE = ResourceType(
             write=_SERVICE,
             warn=RevertWarning("tasks are stopped", decreases),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service),
+            controlled_by=accept_if(is_daemon_count),
+            evidence="CreateService reference",
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
         "EnableExecuteCommand": Prop(write=_SERVICE, default=False),
@@ -297,6 +320,12 @@ SERVICE = ResourceType(
             warn=_REDEPLOY_WARNING,
             kind=ComparisonKind.SET,
             evidence=TERRAFORM,
+        ),
+        "LoadBalancers.*.AdvancedConfiguration.AlternateTargetGroupArn": Prop(
+            controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT
+        ),
+        "LoadBalancers.*.TargetGroupArn": Prop(
+            controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT
         ),
         "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
         "PlacementConstraints": Prop(
@@ -318,6 +347,7 @@ SERVICE = ResourceType(
             warn=_REDEPLOY_WARNING,
             kind=ComparisonKind.CHOSEN,
             evidence=SCHEMA_DESCRIPTION,
+            controlled_by=accept_if(is_latest_platform),
         ),
         "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
         "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),
@@ -331,6 +361,8 @@ SERVICE = ResourceType(
             dependent_actions=("iam:PassRole",),
             write=_SERVICE,
             warn="later deployments by other pipelines are rolled back",
+            controlled_by=accept_if(is_released_revision),
+            evidence="UpdateService reference",
         ),
         "VolumeConfigurations": Prop(response_path=None),
         "VpcLatticeConfigurations": Prop(

@@ -17,6 +17,7 @@ from driftwarden.resources.services.elbv2.common import (
     build_tags_call,
     normalize_attributes,
 )
+from driftwarden.resources.spec.blue_green import resolve_forward_action
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
@@ -176,6 +177,7 @@ LISTENER = ParentType(
             warn="traffic is rerouted, which may undo an intentional traffic shift",
             refuse=RevertWarning("a listener requires DefaultActions", becomes_empty),
         ),
+        "DefaultActions.*": Prop(controlled_by=resolve_forward_action, evidence=BUG_REPORT),
         "DefaultActions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "DefaultActions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "DefaultActions.*.ForwardConfig.TargetGroups": Prop(
@@ -205,6 +207,7 @@ LISTENER = ParentType(
 LISTENER_RULE = ResourceType(
     name="AWS::ElasticLoadBalancingV2::ListenerRule",
     properties={
+        "Actions.*": Prop(controlled_by=resolve_forward_action, evidence=BUG_REPORT),
         "Actions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "Actions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
     },

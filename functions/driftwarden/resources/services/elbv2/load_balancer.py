@@ -116,6 +116,14 @@ LOAD_BALANCER = ParentType(
             write=_ATTRIBUTES,
             warn=RevertWarning("deletion protection is disabled", _disables_deletion_protection),
             evidence=RECORDED,
+            initial_value=[
+                {"Key": "access_logs.s3.enabled", "Value": "false"},
+                {"Key": "deletion_protection.enabled", "Value": "false"},
+                {"Key": "idle_timeout.timeout_seconds", "Value": "60"},
+                {"Key": "routing.http.desync_mitigation_mode", "Value": "defensive"},
+                {"Key": "routing.http.xff_header_processing.mode", "Value": "append"},
+                {"Key": "waf.fail_open.enabled", "Value": "false"},
+            ],
         ),
         "MinimumLoadBalancerCapacity": Prop(
             lambda capacity: capacity if capacity.get("CapacityUnits", 0) > 0 else ABSENT,

@@ -16,13 +16,14 @@ from driftwarden.resources.services.elbv2.common import (
     build_tags_call,
     normalize_attributes,
 )
+from driftwarden.resources.spec.blue_green import find_target_group_pairs
 from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 
@@ -89,6 +90,8 @@ _ATTRIBUTES = build_attributes_write("ModifyTargetGroupAttributes", "TargetGroup
 
 def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Treat all targets as managed when an ECS service or Auto Scaling group uses the group."""
+    if any(pair.contains(record.physical_id) for pair in find_target_group_pairs(stack)):
+        yield ALL_ELEMENTS
     for other in stack.of_type(
         "AWS::ECS::Service", "AWS::ECS::TaskSet", "AWS::AutoScaling::AutoScalingGroup"
     ):
@@ -96,6 +99,9 @@ def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterat
             item for item in list_or_empty(other.properties.get("LoadBalancers")) if isinstance(item, Mapping)
         ]
         groups = [item.get("TargetGroupArn") for item in balancers]
+        groups += [
+            get_path(item, "Identifier") for item in list_or_empty(other.properties.get("TrafficSources"))
+        ]
         if record.physical_id in [*groups, *list_or_empty(other.properties.get("TargetGroupARNs"))]:
             yield ALL_ELEMENTS
 
@@ -180,6 +186,10 @@ TARGET_GROUP = ResourceType(
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
             evidence=RECORDED,
+            initial_value=[
+                {"Key": "deregistration_delay.timeout_seconds", "Value": "300"},
+                {"Key": "proxy_protocol_v2.enabled", "Value": "false"},
+            ],
         ),
         "TargetType": Prop(),
         "Targets": Prop(
@@ -189,6 +199,8 @@ TARGET_GROUP = ResourceType(
                 "targets that are not in the baseline are taken out of service", removes_elements
             ),
             owned_by=_find_managed_targets,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "UnhealthyThresholdCount": Prop(
             write=_TARGET_GROUP, default=_build_health_check_default(ABSENT, HTTP=2, HTTPS=2)

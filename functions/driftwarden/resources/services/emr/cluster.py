@@ -25,7 +25,7 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
 
@@ -134,6 +134,7 @@ CLUSTER = ResourceType(
         _build_policy_call("AutoTerminationPolicy", "idle"),
         _build_policy_call("ManagedScalingPolicy", "scaling"),
     ),
+    uncaptured=("AutoTerminationPolicy", "ManagedScalingPolicy"),
     properties={
         "AdditionalInfo": Prop(
             unreadable_reason="no API returns it", partly_compared=True, evidence="Cluster reference"
@@ -223,6 +224,8 @@ CLUSTER = ResourceType(
             write=_SCALING,
             serialize=as_is,
             remove=_REMOVE_SCALING,
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "Name": Prop(empty=""),
         "OSReleaseLabel": Prop(empty=""),

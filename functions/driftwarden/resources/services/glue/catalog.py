@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
 from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import pick_with_defaults, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
@@ -82,6 +83,13 @@ _CRAWLER_STATISTIC: Final = Prop(
     evidence="Parameters set on Data Catalog tables by crawler",
 )
 
+
+def _is_iceberg_commit(value: ControlledValue) -> bool:
+    """A commit writes a new metadata file beside the previous one."""
+    before, after = (str(location).rpartition("/")[0] for location in (value.expected, value.actual))
+    return value.declared is ABSENT and (value.expected is ABSENT or before == after)
+
+
 TABLE = ResourceType(
     name="AWS::Glue::Table",
     service="glue",
@@ -110,6 +118,7 @@ TABLE = ResourceType(
             rewritten_reason="updated by every Iceberg commit",
             refuse="the table would lose every commit since the deploy",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
+            controlled_by=accept_if(_is_iceberg_commit),
         ),
         "TableInput.Parameters.objectCount": _CRAWLER_STATISTIC,
         "TableInput.Parameters.previous_metadata_location": Prop(
@@ -131,6 +140,7 @@ CONNECTION = ResourceType(
         Call("GetConnection", _build_catalog_params(Name="{id}"), result_path="Connection"),
         *build_tag_calls("connection", when=template_declares("Tags")),
     ),
+    uncaptured=("Tags",),
     properties={
         "CatalogId": Prop(unreadable_reason="only identifies the catalog to query"),
         "ConnectionInput": Prop(

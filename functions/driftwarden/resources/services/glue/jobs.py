@@ -18,7 +18,7 @@ from driftwarden.resources.spec.converters import (
     tag_list,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
 WORKFLOW = ResourceType(
@@ -81,7 +81,7 @@ JOB = ResourceType(
         ),
         "Command": Prop(empty={}),
         "Connections": Prop(read=_build_defaulted_reader("Connections.Connections", [])),
-        "DefaultArguments": Prop(empty={}),
+        "DefaultArguments": Prop(empty={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Description": Prop(empty=""),
         "ExecutionClass": Prop(empty="", initial_value="STANDARD", evidence=RECORDED),
         "ExecutionProperty": Prop(read=_build_defaulted_reader("ExecutionProperty.MaxConcurrentRuns", 1)),
@@ -93,7 +93,7 @@ JOB = ResourceType(
         "MaxCapacity": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
         "MaxRetries": Prop(empty=0),
         "Name": Prop(read=get_name),
-        "NonOverridableArguments": Prop(empty={}),
+        "NonOverridableArguments": Prop(empty={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "NotificationProperty": Prop(
             read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
         ),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.iam.common import NOT_FOUND
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pluck
@@ -103,9 +103,10 @@ ACCESS_KEY = ResourceType(
 OIDC_PROVIDER = ResourceType(
     name="AWS::IAM::OIDCProvider",
     properties={
+        "ThumbprintList": Prop(initial_value=UNKNOWN, evidence="CreateOpenIDConnectProvider reference"),
         "Url": Prop(
             kind=ComparisonKind.URL,
             evidence="CreateOpenIDConnectProvider reference: its ARN leaves out the scheme",
-        )
+        ),
     },
 )

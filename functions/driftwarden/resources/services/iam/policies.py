@@ -187,6 +187,7 @@ MANAGED_POLICY = ResourceType(
             refuse=_ATTACHED_ELSEWHERE,
             owned_by=build_attachment_finder("Group"),
             evidence="ListEntitiesForPolicy reference",
+            never_defaulted=True,
         ),
         "ManagedPolicyName": Prop(response_path="PolicyName"),
         "Path": Prop(default="/", evidence="CreatePolicy reference"),
@@ -204,6 +205,7 @@ MANAGED_POLICY = ResourceType(
             refuse=_ATTACHED_ELSEWHERE,
             owned_by=build_attachment_finder("Role"),
             evidence=RECORDED,
+            never_defaulted=True,
         ),
         "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "Users": Prop(
@@ -214,6 +216,7 @@ MANAGED_POLICY = ResourceType(
             refuse=_ATTACHED_ELSEWHERE,
             owned_by=build_attachment_finder("User"),
             evidence="ListEntitiesForPolicy reference",
+            never_defaulted=True,
         ),
     },
     writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),

@@ -281,6 +281,7 @@ USER = ParentType(
         _build_list_batch("User", "PermissionsBoundary", "Tags"),
     ),
     children=USER_CHILDREN,
+    uncaptured=("LoginProfile", "Tags"),
     properties={
         "Groups": Prop(
             pluck("GroupName"),

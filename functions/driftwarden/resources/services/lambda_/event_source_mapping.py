@@ -12,7 +12,7 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -95,7 +95,9 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
         "BatchSize": Prop(write=_EVENT_SOURCE_MAPPING),
         "BisectBatchOnFunctionError": Prop(write=_EVENT_SOURCE_MAPPING, unset=False),
-        "DestinationConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
+        "DestinationConfig": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "DocumentDBEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "Enabled": Prop(
             lambda state: state in _ENABLED_STATES,
@@ -103,12 +105,16 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             warn=RevertWarning("the backlog at the event source is processed", becomes(True)),
+            initial_value=True,
+            evidence=RECORDED,
         ),
         "EventSourceArn": Prop(),
         "FilterCriteria": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset={},
             warn="the event filter changes, and non-matching events are discarded permanently",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "FunctionName": Prop(
@@ -129,6 +135,8 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             request_path="KMSKeyArn",
             unset="",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
@@ -146,7 +154,9 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "ParallelizationFactor": Prop(write=_EVENT_SOURCE_MAPPING, unset=1),
         "ProvisionedPollerConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
         "Queues": Prop(),
-        "ScalingConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
+        "ScalingConfig": Prop(
+            write=_EVENT_SOURCE_MAPPING, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION
+        ),
         "SelfManagedEventSource": Prop(_convert_self_managed),
         "SelfManagedEventSource.Endpoints.KafkaBootstrapServers": Prop(
             kind=ComparisonKind.SET, evidence=RECORDED

@@ -27,7 +27,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -148,6 +148,7 @@ FUNCTION = ParentType(
         "DurableConfig": omit_field("KMSKeyArn"),
         "FileSystemConfigs": omit_field("S3FilesConfig"),
     },
+    uncaptured=("CapacityProviderConfig", "FunctionScalingConfig"),
     properties={
         "Architectures": Prop(empty=[], initial_value=["x86_64"], evidence=RECORDED),
         "CapacityProviderConfig": Prop(drop_empty_result(as_is)),
@@ -163,6 +164,8 @@ FUNCTION = ParentType(
             write=_FUNCTION_CODE_SIGNING_CONFIG,
             remove=_DELETE_FUNCTION_CODE_SIGNING_CONFIG,
             warn=RevertWarning("unsigned code can be deployed", _removes_code_signing),
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "DeadLetterConfig": Prop(
             wrap_in("TargetArn"),
@@ -207,6 +210,8 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset=[],
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "FunctionName": Prop(),
         "FunctionScalingConfig": Prop(
@@ -220,6 +225,8 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             unset={},
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "KmsKeyArn": Prop(
             response_path="KMSKeyArn",
@@ -227,6 +234,8 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             request_path="KMSKeyArn",
             unset="",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "Layers": Prop(
             pluck("Arn"),
@@ -242,10 +251,20 @@ FUNCTION = ParentType(
         "LoggingConfig": Prop(
             _convert_logging, write=_FUNCTION_CONFIGURATION, serialize=as_is, unset={"LogFormat": "Text"}
         ),
+        "LoggingConfig.LogGroup": Prop(
+            initial_value=lambda live: (
+                f"/aws/lambda/{live['FunctionName']}" if "FunctionName" in live else UNKNOWN
+            ),
+            evidence="LoggingConfig reference",
+        ),
         "MemorySize": Prop(default=128, write=_FUNCTION_CONFIGURATION),
         "PackageType": Prop(default="Zip"),
         "RecursiveLoop": Prop(
-            response_path="recursion.RecursiveLoop", write=_FUNCTION_RECURSION_CONFIG, unset="Terminate"
+            response_path="recursion.RecursiveLoop",
+            write=_FUNCTION_RECURSION_CONFIG,
+            unset="Terminate",
+            initial_value="Terminate",
+            evidence=RECORDED,
         ),
         "ReservedConcurrentExecutions": Prop(
             response_path="concurrency.ReservedConcurrentExecutions",
@@ -265,7 +284,11 @@ FUNCTION = ParentType(
             write=_RUNTIME_MANAGEMENT_CONFIG, request_path="RuntimeVersionArn"
         ),
         "RuntimeManagementConfig.UpdateRuntimeOn": Prop(
-            write=_RUNTIME_MANAGEMENT_CONFIG, request_path="UpdateRuntimeOn", unset="Auto"
+            write=_RUNTIME_MANAGEMENT_CONFIG,
+            request_path="UpdateRuntimeOn",
+            unset="Auto",
+            initial_value="Auto",
+            evidence=RECORDED,
         ),
         "SnapStart": Prop(
             wrap_in("ApplyOn"),

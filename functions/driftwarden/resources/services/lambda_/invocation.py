@@ -12,6 +12,7 @@ from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.converters import pick_with_defaults
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -180,6 +181,7 @@ ALIAS = ResourceType(
     properties={
         "ProvisionedConcurrencyConfig.ProvisionedConcurrentExecutions": Prop(
             autoscaled_by=scaled_by("lambda:function:ProvisionedConcurrency", _is_alias)
-        )
+        ),
+        "RoutingConfig": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds import maintenance, modify
 from driftwarden.resources.services.rds.children import CLUSTER_CHILDREN
 from driftwarden.resources.services.rds.common import (
     CLUSTER_NOT_FOUND,
@@ -18,9 +18,10 @@ from driftwarden.resources.services.rds.common import (
     build_tag_writes,
 )
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.sources import UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, as_is
+from driftwarden.resources.spec.types import Prop, ResourceType, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
 _MODIFY: Final = modify.build_write("DBCluster")
@@ -48,6 +49,13 @@ DB_CLUSTER = ParentType(
         "DBClusterParameterGroupName": ("EngineVersion",),
         "Iops": ("AllocatedStorage", "StorageType"),
     },
+    uncaptured=(
+        "AssociatedRoles",
+        "Domain",
+        "EnableCloudwatchLogsExports",
+        "GlobalClusterIdentifier",
+        "ReplicationSourceIdentifier",
+    ),
     properties={
         "AllocatedStorage": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING
@@ -103,9 +111,16 @@ DB_CLUSTER = ParentType(
         "EngineLifecycleSupport": Prop(),
         "EngineMode": Prop(),
         "EngineVersion": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+            write=_MODIFY_IMMEDIATELY,
+            refuse=modify.DOWNGRADE_REFUSAL,
+            warn=modify.ENGINE_WARNING,
+            controlled_by=accept_if(maintenance.is_cluster_upgrade),
+            evidence="CreateDBCluster reference",
         ),
-        "GlobalClusterIdentifier": Prop(),
+        "GlobalClusterIdentifier": Prop(
+            controlled_by=accept_if(maintenance.is_declared_global_cluster),
+            evidence="CreateGlobalCluster reference",
+        ),
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
@@ -125,7 +140,9 @@ DB_CLUSTER = ParentType(
         "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "PubliclyAccessible": Prop(),
-        "ReplicationSourceIdentifier": Prop(),
+        "ReplicationSourceIdentifier": Prop(
+            controlled_by=maintenance.resolve_replication_source, evidence="SwitchoverGlobalCluster reference"
+        ),
         "ScalingConfiguration": Prop(
             drop_empty_result(pick(*_SERVERLESS_V1)),
             response_path="ScalingConfigurationInfo",
@@ -160,4 +177,35 @@ DB_CLUSTER = ParentType(
 )
 
 
-TYPES = (DB_CLUSTER, build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds"))
+GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::RDS::GlobalCluster")
+
+
+DB_PARAMETER_GROUP = ResourceType(
+    name="AWS::RDS::DBParameterGroup",
+    properties={
+        "Parameters": Prop(
+            never_defaulted=True,
+            evidence="DescribeDBParameters reference: the source is user",
+        )
+    },
+)
+
+
+DB_CLUSTER_PARAMETER_GROUP = ResourceType(
+    name="AWS::RDS::DBClusterParameterGroup",
+    properties={
+        "Parameters": Prop(
+            never_defaulted=True,
+            evidence="DescribeDBParameters reference: the source is user",
+        )
+    },
+)
+
+
+TYPES = (
+    DB_CLUSTER_PARAMETER_GROUP,
+    DB_PARAMETER_GROUP,
+    GLOBAL_CLUSTER,
+    DB_CLUSTER,
+    build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds"),
+)

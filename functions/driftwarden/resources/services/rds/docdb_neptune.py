@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds import maintenance, modify
 from driftwarden.resources.services.rds.common import (
     CLUSTER_NOT_FOUND,
     CLUSTER_ZONES,
@@ -17,7 +17,9 @@ from driftwarden.resources.services.rds.common import (
     build_instance_calls,
     build_tag_writes,
 )
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Prop, ResourceType, as_is
 
@@ -33,7 +35,7 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
         refuse=modify.UNSET_REFUSAL,
         warn=modify.AUTO_UPGRADE_WARNING,
     ),
-    "AvailabilityZone": Prop(),
+    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=UNDOCUMENTED),
     "DBClusterIdentifier": Prop(),
     "DBInstanceClass": Prop(
         write=MODIFY_INSTANCE_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
@@ -58,7 +60,11 @@ _CLUSTER: Final[Mapping[str, Prop]] = {
     "DeletionProtection": Prop(write=MODIFY_CLUSTER, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
     "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_CLUSTER_LOGS),
     "EngineVersion": Prop(
-        write=_MODIFY_CLUSTER_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+        write=_MODIFY_CLUSTER_IMMEDIATELY,
+        refuse=modify.DOWNGRADE_REFUSAL,
+        warn=modify.ENGINE_WARNING,
+        controlled_by=accept_if(maintenance.is_cluster_upgrade),
+        evidence="CreateDBInstance reference",
     ),
     "KmsKeyId": Prop(),
     "NetworkType": Prop(write=MODIFY_CLUSTER, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
@@ -94,7 +100,10 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
             INSTANCES_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
         ),
-        properties={**_INSTANCE, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
+        properties={
+            **maintenance.inherit_from_cluster({**_INSTANCE, **properties}),
+            "Tags": Prop(tag_list, response_path="tags", write=tags),
+        },
         writes=(MODIFY_INSTANCE_IMMEDIATELY, MODIFY_INSTANCE, tags),
     )
 
@@ -107,6 +116,7 @@ def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) 
         service=service,
         not_found_codes=CLUSTER_NOT_FOUND,
         calls=build_cluster_calls(),
+        uncaptured=("AssociatedRoles", "EnableCloudwatchLogsExports"),
         batches=(
             CLUSTERS_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "cluster:{id}"), "TagList"),

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
-from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds import maintenance, modify
 from driftwarden.resources.services.rds.common import (
     INSTANCE_NOT_FOUND,
     INSTANCES_BATCH,
@@ -18,6 +18,7 @@ from driftwarden.resources.services.rds.common import (
     build_tag_writes,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import accept_if, accept_new_default, get_setting
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
     map_items,
@@ -71,8 +72,172 @@ def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> I
     """
     declared = number(record.baseline.get("AllocatedStorage"))
     if declared is not ABSENT:
-        yield declared + max(10, declared / 10), record.baseline.get("MaxAllocatedStorage")
+        yield declared + max(10, declared / 10), get_setting(record, "MaxAllocatedStorage")
 
+
+_PROPERTIES: Final = {
+    "AdditionalStorageVolumes": Prop(
+        map_items(_VOLUME), kind=KeyedList(("VolumeName",)), evidence="AdditionalStorageVolume reference"
+    ),
+    "AllocatedStorage": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.SHRINK_REFUSAL,
+        warn=modify.STORAGE_GROWTH_WARNING,
+        autoscaled_by=_get_storage_autoscaling_range,
+        evidence="CreateDBInstance reference: MaxAllocatedStorage",
+    ),
+    "AssociatedRoles": ROLES,
+    "AutoMinorVersionUpgrade": Prop(
+        write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
+    ),
+    "AutomaticBackupReplicationRegion": Prop(
+        lambda copies: next((copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT),
+        response_path="DBInstanceAutomatedBackupsReplications",
+    ),
+    "AutomaticBackupReplicationRetentionPeriod": Prop(
+        unreadable_reason="returned only in the backup's destination region", partly_compared=True
+    ),
+    "AvailabilityZone": Prop(
+        controlled_by=accept_if(maintenance.is_zone_failover), evidence="CreateDBInstance reference"
+    ),
+    "BackupRetentionPeriod": Prop(write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
+    "BackupTarget": Prop(),
+    "CACertificateIdentifier": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.CERTIFICATE_WARNING,
+        controlled_by=accept_new_default("rds-ca-2019", "rds-ca-rsa2048-g1"),
+        evidence='RDS User Guide, "Rotating your SSL/TLS certificate"',
+    ),
+    "CharacterSetName": Prop(),
+    "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+    "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
+    "DBClusterIdentifier": Prop(),
+    "DBClusterSnapshotIdentifier": RESTORE_OPTION,
+    "DBInstanceClass": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=RevertWarning("an instance needs a class", becomes_empty),
+        warn=modify.INSTANCE_CLASS_WARNING,
+    ),
+    "DBInstanceIdentifier": Prop(),
+    "DBName": Prop(),
+    "DBParameterGroupName": Prop(
+        response_path="DBParameterGroups.0.DBParameterGroupName",
+        write=_MODIFY,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.PARAMETER_GROUP_WARNING,
+    ),
+    "DBSecurityGroups": Prop(drop_empty_result(pluck("DBSecurityGroupName"))),
+    "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
+    "DBSystemId": Prop(),
+    "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
+    "DedicatedLogVolume": Prop(write=_MODIFY_IMMEDIATELY, unset=False),
+    "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+    "Domain": Prop(response_path="DomainMemberships.0.Domain"),
+    "DomainAuthSecretArn": Prop(response_path="DomainMemberships.0.AuthSecretArn"),
+    "DomainDnsIps": Prop(
+        non_empty(),
+        response_path="DomainMemberships.0.DnsIps",
+        kind=ComparisonKind.SET,
+        evidence=TERRAFORM,
+    ),
+    "DomainFqdn": Prop(response_path="DomainMemberships.0.FQDN"),
+    "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),
+    "DomainOu": Prop(response_path="DomainMemberships.0.OU"),
+    "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_LOGS),
+    "EnableIAMDatabaseAuthentication": Prop(
+        response_path="IAMDatabaseAuthenticationEnabled", write=_MODIFY_IMMEDIATELY, unset=False
+    ),
+    "EnablePerformanceInsights": Prop(response_path="PerformanceInsightsEnabled", write=_MODIFY, unset=False),
+    "Engine": Prop(),
+    "EngineLifecycleSupport": Prop(),
+    "EngineVersion": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.DOWNGRADE_REFUSAL,
+        warn=modify.ENGINE_WARNING,
+        controlled_by=accept_if(maintenance.is_instance_upgrade),
+        evidence="CreateDBInstance reference",
+    ),
+    "Iops": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.STORAGE_WARNING,
+        controlled_by=accept_if(maintenance.is_storage_baseline),
+        evidence='RDS User Guide, "gp3 storage"',
+    ),
+    "KmsKeyId": Prop(),
+    "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
+    "ManageMasterUserPassword": MANAGED_PASSWORD,
+    "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
+    "MasterUsername": Prop(),
+    "MaxAllocatedStorage": Prop(
+        write=_MODIFY,
+        refuse=modify.UNSET_REFUSAL,
+        never_defaulted=True,
+        evidence="CreateDBInstance reference",
+    ),
+    "MonitoringInterval": Prop(write=_MODIFY, unset=0),
+    "MonitoringRoleArn": Prop(write=_MODIFY),
+    "MultiAZ": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        unset=False,
+        warn=RevertWarning("no standby takes over when its zone fails", becomes(False, ABSENT)),
+    ),
+    "NcharCharacterSetName": Prop(),
+    "NetworkType": Prop(write=_MODIFY_IMMEDIATELY, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
+    "OptionGroupName": Prop(
+        response_path="OptionGroupMemberships.0.OptionGroupName",
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.UNSET_REFUSAL,
+        warn=RevertWarning(
+            "options missing from the option group are removed with their data", loses_data=True
+        ),
+    ),
+    "PerformanceInsightsKMSKeyId": Prop(),
+    "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "Port": Prop(
+        response_path="Endpoint.Port",
+        write=_MODIFY_IMMEDIATELY,
+        request_path="DBPortNumber",
+        refuse=modify.PORT_REFUSAL,
+        warn=modify.PORT_WARNING,
+    ),
+    "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "ProcessorFeatures": Prop(non_empty()),
+    "PromotionTier": Prop(write=_MODIFY, unset=1),
+    "PubliclyAccessible": Prop(
+        write=_MODIFY,
+        unset=False,
+        warn=RevertWarning("the database gets a public address", becomes(True)),
+        initial_value=lambda live: (
+            UNKNOWN if live.get("DBSubnetGroupName", "default") == "default" else False
+        ),
+        evidence="CreateDBInstance reference: the default follows from the subnets",
+    ),
+    "ReplicaMode": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+    "SourceDBClusterIdentifier": Prop(response_path="ReadReplicaSourceDBClusterIdentifier"),
+    "StorageEncrypted": Prop(),
+    "StorageThroughput": Prop(
+        write=_MODIFY_IMMEDIATELY,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.STORAGE_WARNING,
+        controlled_by=accept_if(maintenance.is_storage_baseline),
+        evidence='RDS User Guide, "gp3 storage"',
+    ),
+    "StorageType": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
+    "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+    "TdeCredentialArn": Prop(),
+    "Timezone": Prop(),
+    "VPCSecurityGroups": Prop(
+        non_empty(pluck("VpcSecurityGroupId")),
+        response_path="VpcSecurityGroups",
+        write=_MODIFY,
+        request_path="VpcSecurityGroupIds",
+        serialize=as_is,
+        refuse=RevertWarning("it would be left without any security group", becomes_empty),
+    ),
+}
 
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
@@ -88,150 +253,17 @@ DB_INSTANCE = ResourceType(
         "PerformanceInsightsKMSKeyId": ("EnablePerformanceInsights",),
         "PerformanceInsightsRetentionPeriod": ("EnablePerformanceInsights",),
     },
-    properties={
-        "AdditionalStorageVolumes": Prop(
-            map_items(_VOLUME), kind=KeyedList(("VolumeName",)), evidence="AdditionalStorageVolume reference"
-        ),
-        "AllocatedStorage": Prop(
-            write=_MODIFY_IMMEDIATELY,
-            refuse=modify.SHRINK_REFUSAL,
-            warn=modify.STORAGE_GROWTH_WARNING,
-            autoscaled_by=_get_storage_autoscaling_range,
-            evidence="CreateDBInstance reference: MaxAllocatedStorage",
-        ),
-        "AssociatedRoles": ROLES,
-        "AutoMinorVersionUpgrade": Prop(
-            write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
-        ),
-        "AutomaticBackupReplicationRegion": Prop(
-            lambda copies: next(
-                (copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT
-            ),
-            response_path="DBInstanceAutomatedBackupsReplications",
-        ),
-        "AutomaticBackupReplicationRetentionPeriod": Prop(
-            unreadable_reason="returned only in the backup's destination region", partly_compared=True
-        ),
-        "AvailabilityZone": Prop(),
-        "BackupRetentionPeriod": Prop(
-            write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING
-        ),
-        "BackupTarget": Prop(),
-        "CACertificateIdentifier": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.CERTIFICATE_WARNING
-        ),
-        "CharacterSetName": Prop(),
-        "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
-        "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
-        "DBClusterIdentifier": Prop(),
-        "DBClusterSnapshotIdentifier": RESTORE_OPTION,
-        "DBInstanceClass": Prop(
-            write=_MODIFY_IMMEDIATELY,
-            refuse=RevertWarning("an instance needs a class", becomes_empty),
-            warn=modify.INSTANCE_CLASS_WARNING,
-        ),
-        "DBInstanceIdentifier": Prop(),
-        "DBName": Prop(),
-        "DBParameterGroupName": Prop(
-            response_path="DBParameterGroups.0.DBParameterGroupName",
-            write=_MODIFY,
-            refuse=modify.UNSET_REFUSAL,
-            warn=modify.PARAMETER_GROUP_WARNING,
-        ),
-        "DBSecurityGroups": Prop(drop_empty_result(pluck("DBSecurityGroupName"))),
-        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
-        "DBSystemId": Prop(),
-        "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
-        "DedicatedLogVolume": Prop(write=_MODIFY_IMMEDIATELY, unset=False),
-        "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
-        "Domain": Prop(response_path="DomainMemberships.0.Domain"),
-        "DomainAuthSecretArn": Prop(response_path="DomainMemberships.0.AuthSecretArn"),
-        "DomainDnsIps": Prop(
-            non_empty(),
-            response_path="DomainMemberships.0.DnsIps",
-            kind=ComparisonKind.SET,
-            evidence=TERRAFORM,
-        ),
-        "DomainFqdn": Prop(response_path="DomainMemberships.0.FQDN"),
-        "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),
-        "DomainOu": Prop(response_path="DomainMemberships.0.OU"),
-        "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_LOGS),
-        "EnableIAMDatabaseAuthentication": Prop(
-            response_path="IAMDatabaseAuthenticationEnabled", write=_MODIFY_IMMEDIATELY, unset=False
-        ),
-        "EnablePerformanceInsights": Prop(
-            response_path="PerformanceInsightsEnabled", write=_MODIFY, unset=False
-        ),
-        "Engine": Prop(),
-        "EngineLifecycleSupport": Prop(),
-        "EngineVersion": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
-        ),
-        "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
-        "KmsKeyId": Prop(),
-        "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
-        "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
-        "MasterUsername": Prop(),
-        "MaxAllocatedStorage": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-        "MonitoringInterval": Prop(write=_MODIFY, unset=0),
-        "MonitoringRoleArn": Prop(write=_MODIFY),
-        "MultiAZ": Prop(
-            write=_MODIFY_IMMEDIATELY,
-            unset=False,
-            warn=RevertWarning("no standby takes over when its zone fails", becomes(False, ABSENT)),
-        ),
-        "NcharCharacterSetName": Prop(),
-        "NetworkType": Prop(write=_MODIFY_IMMEDIATELY, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
-        "OptionGroupName": Prop(
-            response_path="OptionGroupMemberships.0.OptionGroupName",
-            write=_MODIFY_IMMEDIATELY,
-            refuse=modify.UNSET_REFUSAL,
-            warn=RevertWarning(
-                "options missing from the option group are removed with their data", loses_data=True
-            ),
-        ),
-        "PerformanceInsightsKMSKeyId": Prop(),
-        "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-        "Port": Prop(
-            response_path="Endpoint.Port",
-            write=_MODIFY_IMMEDIATELY,
-            request_path="DBPortNumber",
-            refuse=modify.PORT_REFUSAL,
-            warn=modify.PORT_WARNING,
-        ),
-        "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-        "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-        "ProcessorFeatures": Prop(non_empty()),
-        "PromotionTier": Prop(write=_MODIFY, unset=1),
-        "PubliclyAccessible": Prop(
-            write=_MODIFY,
-            unset=False,
-            warn=RevertWarning("the database gets a public address", becomes(True)),
-            initial_value=UNKNOWN,
-            evidence="CreateDBInstance reference: the default follows from the subnets",
-        ),
-        "ReplicaMode": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
-        "SourceDBClusterIdentifier": Prop(response_path="ReadReplicaSourceDBClusterIdentifier"),
-        "StorageEncrypted": Prop(),
-        "StorageThroughput": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
-        ),
-        "StorageType": Prop(
-            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
-        ),
-        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
-        "TdeCredentialArn": Prop(),
-        "Timezone": Prop(),
-        "VPCSecurityGroups": Prop(
-            non_empty(pluck("VpcSecurityGroupId")),
-            response_path="VpcSecurityGroups",
-            write=_MODIFY,
-            request_path="VpcSecurityGroupIds",
-            serialize=as_is,
-            refuse=RevertWarning("it would be left without any security group", becomes_empty),
-        ),
-    },
+    uncaptured=(
+        "AdditionalStorageVolumes",
+        "AssociatedRoles",
+        "AutomaticBackupReplicationRegion",
+        "Domain",
+        "DomainFqdn",
+        "EnableCloudwatchLogsExports",
+        "MaxAllocatedStorage",
+        "SourceDBClusterIdentifier",
+    ),
+    properties=maintenance.inherit_from_cluster(_PROPERTIES),
     writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),
 )
 

@@ -137,6 +137,7 @@ DB_PROXY_TARGET_GROUP = ResourceType(
             when=template_declares("Tags"),
         ),
     ),
+    uncaptured=("Tags",),
     properties={
         "ConnectionPoolConfigurationInfo": Prop(response_path="TargetGroups.0.ConnectionPoolConfig"),
         "DBClusterIdentifiers": Prop(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.route53.children import HOSTED_ZONE_CHILDREN, normalize_name
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
@@ -14,7 +14,13 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, ResourceDeletedError
-from driftwarden.resources.spec.sources import BUG_REPORT, DOMAIN_NAMES, NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.sources import (
+    BUG_REPORT,
+    DOMAIN_NAMES,
+    NOT_IN_RESPONSE,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+)
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 
@@ -318,7 +324,12 @@ RECORD_SET = ResourceType(
         "Failover": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
         "GeoLocation": Prop(write=_UPSERT),
         "GeoProximityLocation": Prop(write=_UPSERT),
-        "HealthCheckId": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
+        "HealthCheckId": Prop(
+            write=_UPSERT,
+            warn="manual traffic shifts are undone",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
         "MultiValueAnswer": Prop(write=_UPSERT),
         "Name": Prop(kind=ComparisonKind.DNS_NAME, evidence=BUG_REPORT),
         "Region": Prop(write=_UPSERT),
@@ -346,7 +357,7 @@ HEALTH_CHECK = ResourceType(
     name="AWS::Route53::HealthCheck",
     properties={
         "HealthCheckConfig.EnableSNI": Prop(
-            initial_value=True, evidence="HealthCheckConfig reference: with HTTPS"
+            initial_value=UNKNOWN, evidence="HealthCheckConfig reference: with HTTPS"
         )
     },
 )

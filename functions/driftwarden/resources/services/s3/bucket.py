@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.s3 import bucket_writes as writes
 from driftwarden.resources.services.s3 import metadata, rules
+from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.services.s3.notifications import (
     build_custom_notification_finder,
     convert_notifications,
-    find_custom_event_bridge_config,
+    find_custom_event_bridge_flag,
+    resolve_custom_notifications,
 )
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
     map_items,
@@ -25,7 +28,6 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     wrap_in,
 )
-from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     CDKD_READER,
@@ -34,18 +36,8 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import Call, Prop, as_is
+from driftwarden.resources.spec.types import Prop, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-
-_UNSUPPORTED_CODES: Final = (
-    "MethodNotAllowed",
-    "NotImplemented",
-    "UnsupportedArgument",
-    "UnsupportedOperation",
-)
-"""Error codes from regions and partitions that do not support a feature."""
-
-_TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
 
 _NOTHING_BLOCKED: Final = {
     "BlockPublicAcls": False,
@@ -53,44 +45,6 @@ _NOTHING_BLOCKED: Final = {
     "IgnorePublicAcls": False,
     "RestrictPublicBuckets": False,
 }
-
-
-def _build_get_call(
-    operation: str,
-    result_key: str,
-    result_path: str = "",
-    not_configured_codes: tuple[str, ...] = (),
-    unless: Callable[[ResourceRead], bool] | None = None,
-) -> Call:
-    return Call(
-        operation,
-        {"Bucket": "{id}"},
-        result_path=result_path,
-        result_key=result_key,
-        not_configured_codes=not_configured_codes,
-        detects_deletion=False,
-        skip_if=unless,
-    )
-
-
-def _build_list_call(operation: str, result_key: str, result_path: str) -> Call:
-    return Call(
-        operation,
-        {"Bucket": "{id}"},
-        result_path=result_path,
-        result_key=result_key,
-        paginate=_TOKENS,
-        not_configured_codes=_UNSUPPORTED_CODES,
-        detects_deletion=False,
-    )
-
-
-def _is_unversioned(context: ResourceRead) -> bool:
-    """Check whether versioning is off, which rules out Object Lock and replication.
-
-    See the PutObjectLockConfiguration and PutBucketReplication references.
-    """
-    return bool(context.get("versioning.Status") != "Enabled")
 
 
 def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
@@ -102,70 +56,18 @@ def _convert_lifecycle(response: Any) -> dict[str, Any]:
     return {**found, "Rules": [rules.lifecycle_rule(rule) for rule in response.get("Rules", [])]}
 
 
+def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
+    """New buckets block everything. Buckets created before April 2023 have no configuration at all."""
+    # The reader returns this very object only if the configuration is missing.
+    has_none = live.get("PublicAccessBlockConfiguration") is _NOTHING_BLOCKED
+    return dict.fromkeys(_NOTHING_BLOCKED, not has_none)
+
+
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
     service="s3",
     not_found_codes=("404", "NoSuchBucket"),
-    calls=(
-        Call("HeadBucket", {"Bucket": "{id}"}),
-        _build_get_call("GetBucketVersioning", "versioning"),
-        _build_get_call(
-            "GetBucketEncryption",
-            "encryption",
-            "ServerSideEncryptionConfiguration.Rules",
-            ("ServerSideEncryptionConfigurationNotFoundError",),
-        ),
-        _build_get_call(
-            "GetBucketOwnershipControls",
-            "ownership",
-            "OwnershipControls.Rules",
-            ("OwnershipControlsNotFoundError",),
-        ),
-        _build_get_call(
-            "GetPublicAccessBlock",
-            "access",
-            "PublicAccessBlockConfiguration",
-            ("NoSuchPublicAccessBlockConfiguration",),
-        ),
-        _build_get_call("GetBucketTagging", "tags", "TagSet", ("NoSuchTagSet",)),
-        _build_get_call(
-            "GetBucketLifecycleConfiguration",
-            "lifecycle",
-            not_configured_codes=("NoSuchLifecycleConfiguration",),
-        ),
-        _build_get_call("GetBucketCors", "cors", "CORSRules", ("NoSuchCORSConfiguration",)),
-        _build_get_call(
-            "GetBucketWebsite",
-            "website",
-            not_configured_codes=("NoSuchWebsiteConfiguration", *_UNSUPPORTED_CODES),
-        ),
-        _build_get_call("GetBucketLogging", "logging", "LoggingEnabled"),
-        _build_get_call("GetBucketNotificationConfiguration", "notifications"),
-        _build_get_call(
-            "GetBucketReplication",
-            "replication",
-            "ReplicationConfiguration",
-            ("ReplicationConfigurationNotFoundError", *_UNSUPPORTED_CODES),
-            _is_unversioned,
-        ),
-        _build_get_call(
-            "GetObjectLockConfiguration",
-            "lock",
-            "ObjectLockConfiguration",
-            ("ObjectLockConfigurationNotFoundError", *_UNSUPPORTED_CODES),
-            _is_unversioned,
-        ),
-        _build_get_call(
-            "GetBucketAccelerateConfiguration", "acceleration", not_configured_codes=_UNSUPPORTED_CODES
-        ),
-        _build_list_call("ListBucketMetricsConfigurations", "metrics", "MetricsConfigurationList"),
-        _build_list_call("ListBucketAnalyticsConfigurations", "analytics", "AnalyticsConfigurationList"),
-        _build_list_call(
-            "ListBucketIntelligentTieringConfigurations", "tiering", "IntelligentTieringConfigurationList"
-        ),
-        _build_list_call("ListBucketInventoryConfigurations", "inventory", "InventoryConfigurationList"),
-        *metadata.build_calls(_UNSUPPORTED_CODES),
-    ),
+    calls=BUCKET_CALLS,
     batches=(
         BatchRead(
             "ListBuckets",
@@ -179,6 +81,7 @@ BUCKET = ParentType(
         build_tag_batch("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
     ),
     children=BUCKET_CHILDREN,
+    uncaptured=("MetadataConfiguration", "MetadataTableConfiguration"),
     properties={
         "AbacStatus": metadata.PROPERTIES["AbacStatus"],
         "AccelerateConfiguration": Prop(
@@ -216,6 +119,9 @@ BUCKET = ParentType(
             request_path="ServerSideEncryptionConfiguration.Rules",
             serialize=map_items(rules.encryption_rule),
             remove=writes.DELETE_ENCRYPTION,
+        ),
+        "BucketEncryption.ServerSideEncryptionConfiguration.*.BlockedEncryptionTypes": Prop(
+            controlled_by=accept_if(rules.is_sse_c_rollout), evidence=BUG_REPORT
         ),
         "BucketName": Prop(read=lambda context: context.id),
         "CorsConfiguration": Prop(
@@ -265,6 +171,9 @@ BUCKET = ParentType(
             remove=writes.DELETE_LIFECYCLE,
             evidence=BUG_REPORT,
         ),
+        "LifecycleConfiguration.Rules.*.Filter": Prop(
+            successor=lambda conditions: conditions or {}, evidence="LifecycleRule reference"
+        ),
         "LifecycleConfiguration.Rules.*.NoncurrentVersionExpirationInDays": Prop(
             successor=lambda days: {"NoncurrentVersionExpiration": {"NoncurrentDays": days}},
             evidence=SCHEMA_DESCRIPTION,
@@ -304,19 +213,19 @@ BUCKET = ParentType(
             warn=RevertWarning(
                 "notifications that are not in the baseline are removed", writes.removes_notifications
             ),
+            controlled_by=resolve_custom_notifications,
+            evidence="the CDK's notifications handler",
         ),
-        "NotificationConfiguration.EventBridgeConfiguration": Prop(owned_by=find_custom_event_bridge_config),
+        "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(
+            owned_by=find_custom_event_bridge_flag
+        ),
         **{
             f"NotificationConfiguration.{kind}Configurations": Prop(
-                owned_by=build_custom_notification_finder(field, arn),
+                owned_by=build_custom_notification_finder(f"{kind}Configurations"),
                 kind=ComparisonKind.SET,
                 evidence="FilterRule reference: filters cannot overlap",
             )
-            for kind, field, arn in (
-                ("Lambda", "Function", "LambdaFunctionArn"),
-                ("Queue", "Queue", "QueueArn"),
-                ("Topic", "Topic", "TopicArn"),
-            )
+            for kind in ("Lambda", "Queue", "Topic")
         },
         "ObjectLockConfiguration": Prop(
             rules.object_lock,
@@ -342,7 +251,7 @@ BUCKET = ParentType(
             pick_with_defaults(_NOTHING_BLOCKED),
             response_path="access",
             empty=_NOTHING_BLOCKED,
-            initial_value=dict.fromkeys(_NOTHING_BLOCKED, True),
+            initial_value=_get_initial_access_block,
             write=writes.PUBLIC_ACCESS,
             unset=ABSENT,
             refuse=RevertWarning(

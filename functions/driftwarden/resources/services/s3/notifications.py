@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import Converter, map_items, pick, to_request_value
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
@@ -72,25 +74,108 @@ def convert_notifications(response: Mapping[str, Any]) -> dict[str, Any]:
     return result
 
 
-def build_custom_notification_finder(field: str, arn: str) -> OwnedElementsFinder:
-    """Build a finder for notifications set by the CDK's Custom::S3BucketNotifications resource."""
-
-    def owner(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for other in stack.of_type("Custom::S3BucketNotifications"):
-            if refers_to(other.properties.get("BucketName"), record, "BucketName"):
-                desired = other.properties.get("NotificationConfiguration")
-                for kinds in desired.values() if isinstance(desired, Mapping) else ():
-                    yield from (
-                        MatchByField(field, item[arn]) for item in list_or_empty(kinds) if arn in item
-                    )
-
-    return owner
+_EVENT_BRIDGE_FLAG: Final = "EventBridgeConfiguration.EventBridgeEnabled"
 
 
-def find_custom_event_bridge_config(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    """Yield the EventBridge setting of the CDK's notification custom resource for this bucket."""
+def _find_custom_resources(record: ResourceState, stack: SiblingLookup) -> Iterator[Properties]:
+    """Yield the properties of the CDK custom resources that configure this bucket's notifications."""
     for other in stack.of_type("Custom::S3BucketNotifications"):
-        desired = other.properties.get("NotificationConfiguration")
-        same_bucket = refers_to(other.properties.get("BucketName"), record, "BucketName")
-        if same_bucket and isinstance(desired, Mapping) and "EventBridgeConfiguration" in desired:
-            yield {"EventBridgeEnabled": True}
+        is_valid = isinstance(other.properties.get("NotificationConfiguration"), Mapping)
+        if is_valid and refers_to(other.properties.get("BucketName"), record, "BucketName"):
+            yield other.properties
+
+
+def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
+    """Return one (destination, event, *filters) tuple for each event of a notification."""
+    if not isinstance(entry, Mapping):
+        return set()
+    rules = list_or_empty(get_path(entry, "Filter.S3Key.Rules"))
+    filters = sorted(
+        f"{str(get_path(rule, 'Name')).lower()}={text}"
+        for rule in rules
+        if (text := get_path(rule, "Value")) not in (ABSENT, "")
+    )
+    destination = entry.get("Function") or entry.get("Queue") or entry.get("Topic")
+    return {
+        (str(destination), str(event), *filters)
+        for event in list_or_empty(entry.get("Events")) or [entry.get("Event")]
+    }
+
+
+def _is_unresolved(entry: Any) -> bool:
+    return "{{resolve:" in str(entry) or "***" in str(entry)
+
+
+def _is_part_of(declared: Any, entry: Any) -> bool:
+    if _is_unresolved(declared):
+        return any(is_same(entry) for is_same in map(MatchByField, declared, declared.values()))
+    return _list_triggers(entry) <= _list_triggers(declared)
+
+
+def build_custom_notification_finder(name: str) -> OwnedElementsFinder:
+    """Build a finder for the entries of list `name` that Custom::S3BucketNotifications resources declare."""
+
+    def find_entries(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+        for custom in _find_custom_resources(record, stack):
+            for entry in convert_notifications(custom["NotificationConfiguration"]).get(name, ()):
+                yield partial(_is_part_of, entry)
+
+    return find_entries
+
+
+def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -> Iterator[bool]:
+    """Yield True if a custom resource enables EventBridge for the bucket."""
+    for custom in _find_custom_resources(record, stack):
+        if "EventBridgeConfiguration" in custom["NotificationConfiguration"]:
+            yield True
+
+
+def resolve_custom_notifications(value: ControlledValue) -> Any:
+    """Expect the notifications that the stack's custom resource sets after cdkd has captured the bucket."""
+    expected = value.expected
+    if any(acceptance.path[0] == "NotificationConfiguration" for acceptance in value.record.acceptances):
+        return expected
+    for custom in _find_custom_resources(value.record, value.stack):
+        declared = convert_notifications(custom["NotificationConfiguration"])
+        if expected in (ABSENT, {}) and _is_intact(declared, value.actual):
+            continue  # Without a baseline, other notifications are undeclared values rather than drift.
+        # A managed configuration replaces all notifications, including those captured in an earlier deploy.
+        replaces = str(custom.get("Managed")).lower() == "true"
+        expected = dict(expected) if isinstance(expected, Mapping) else {}
+        if get_path(declared, _EVENT_BRIDGE_FLAG) or (
+            get_path(value.actual, _EVENT_BRIDGE_FLAG) is not True and replaces
+        ):
+            expected["EventBridgeConfiguration"] = declared["EventBridgeConfiguration"]
+        for name, _, _ in TARGETS:
+            captured, live = (list_or_empty(get_path(side, name)) for side in (expected, value.actual))
+            kept = [entry for entry in captured if entry in live or not replaces]
+            if captured or name in declared:
+                expected[name] = _merge_entries(kept, declared.get(name, []), live)
+    return expected
+
+
+def _is_intact(declared: Mapping[str, Any], actual: Any) -> bool:
+    wanted, live = (
+        {
+            trigger
+            for name in declared
+            for entry in list_or_empty(get_path(side, name))
+            for trigger in _list_triggers(entry)
+        }
+        for side in (declared, actual)
+    )
+    lost_events = get_path(declared, _EVENT_BRIDGE_FLAG) and get_path(actual, _EVENT_BRIDGE_FLAG) is not True
+    return wanted <= live and not lost_events
+
+
+def _merge_entries(captured: list[Any], declared: list[Any], live: list[Any]) -> list[Any]:
+    """Add the declared notifications, in their live form if they are intact."""
+    merged = [entry for entry in captured if not any(_is_part_of(item, entry) for item in declared)]
+    for item in declared:
+        parts = [entry for entry in live if _is_part_of(item, entry)]
+        missing = _list_triggers(item).difference(*map(_list_triggers, parts))
+        merged += [entry for entry in parts if entry not in merged]
+        if not _is_unresolved(item):
+            fields = {key: field for key, field in item.items() if key not in ("Id", "Events")}
+            merged += [{**fields, "Event": event} for _, event, *_ in sorted(missing)]
+    return merged

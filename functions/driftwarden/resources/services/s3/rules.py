@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import (
     Converter,
     ConvertFunction,
@@ -249,3 +251,10 @@ inventory: Final = add_filter_fields(
         Destination=("Destination", _unwrap_bucket_destination(_INVENTORY_DESTINATION)),
     )
 )
+
+
+def is_sse_c_rollout(value: ControlledValue) -> bool:
+    """Match the setting that S3 added to existing buckets, first as NONE and then blocking SSE-C."""
+    types = get_path(value.actual, "EncryptionType")
+    is_new_field = types == ["NONE"] and value.expected is ABSENT
+    return value.declared is ABSENT and (types == ["SSE-C"] or is_new_field)

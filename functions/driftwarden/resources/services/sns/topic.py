@@ -35,7 +35,7 @@ from driftwarden.resources.spec.tagging_api import build_tag_batch
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
-_NOT_FOUND: Final = ("NotFound", "NotFoundException")
+NOT_FOUND: Final = ("NotFound", "NotFoundException")
 
 _LOGGED_PROTOCOLS: Final = ("Application", "Firehose", "HTTP", "Lambda", "SQS")
 _LOGGING_ATTRIBUTES: Final = ("SuccessFeedbackRoleArn", "SuccessFeedbackSampleRate", "FailureFeedbackRoleArn")
@@ -105,7 +105,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
     """Read the policy of each topic in the comma-separated physical id."""
     policies = {}
     for topic in context.id.split(","):
-        response = context.call("GetTopicAttributes", {"TopicArn": topic}, not_configured_codes=_NOT_FOUND)
+        response = context.call("GetTopicAttributes", {"TopicArn": topic}, not_configured_codes=NOT_FOUND)
         if response is not ABSENT:
             policies[topic] = response.get("Attributes", {}).get("Policy")
     if not policies:
@@ -142,6 +142,11 @@ def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> 
     for other in stack.of_type("AWS::SNS::Subscription"):
         if other.properties.get("TopicArn") == record.physical_id:
             yield {key: other.properties.get(key) for key in ("Protocol", "Endpoint")}
+    for channel in stack.of_type(
+        "AWS::Chatbot::SlackChannelConfiguration", "AWS::Chatbot::MicrosoftTeamsChannelConfiguration"
+    ):
+        if record.physical_id in list_or_empty(channel.properties.get("SnsTopicArns")):
+            yield {"Protocol": "https", "Endpoint": _CHATBOT_ENDPOINT}
 
 
 _DEFAULT_POLICY_ACTIONS: Final = (
@@ -154,7 +159,7 @@ _DEFAULT_POLICY_ACTIONS: Final = (
     "ListSubscriptionsByTopic",
     "Publish",
 )
-_PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
+PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
 _CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
 
 
@@ -234,7 +239,7 @@ _TOPIC_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::SNS::Subscription",
-                keys=lambda record: {record.physical_id} - _PENDING,
+                keys=lambda record: {record.physical_id} - PENDING,
                 child_key="SubscriptionArn",
             ),
             DeclaredBy(
@@ -264,7 +269,7 @@ _TOPIC_CHILDREN = (
             "the endpoint stops receiving messages",
             refuse=lambda subscription: (
                 "SNS cannot delete an unconfirmed subscription; it expires by itself"
-                if subscription["SubscriptionArn"] in _PENDING
+                if subscription["SubscriptionArn"] in PENDING
                 else ""
             ),
         ),
@@ -275,7 +280,7 @@ TOPIC = ParentType(
     name="AWS::SNS::Topic",
     service="sns",
     evidence="SetTopicAttributes reference",
-    not_found_codes=_NOT_FOUND,
+    not_found_codes=NOT_FOUND,
     calls=(
         Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes"),
         Call("ListTagsForResource", {"ResourceArn": "{id}"}, result_path="Tags", result_key="tags"),
@@ -341,7 +346,7 @@ _POLICY = CustomWrite(_set_policy, ("SetTopicAttributes",), can_unset=False)
 TOPIC_POLICY = ResourceType(
     name="AWS::SNS::TopicPolicy",
     service="sns",
-    not_found_codes=_NOT_FOUND,
+    not_found_codes=NOT_FOUND,
     extra_read_calls=(Call("GetTopicAttributes"),),
     custom_reader=_read_policy,
     properties={
@@ -354,48 +359,4 @@ TOPIC_POLICY = ResourceType(
 )
 
 
-def _get_confirmed_arn(context: ResourceRead) -> object:
-    """Return the subscription ARN, or ABSENT while confirmation is pending."""
-    return ABSENT if context.id in _PENDING else context.id
-
-
-_SUBSCRIPTION_ATTRIBUTES = Write(
-    "SetSubscriptionAttributes",
-    {"SubscriptionArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
-    style="each",
-)
-
-SUBSCRIPTION = ResourceType(
-    name="AWS::SNS::Subscription",
-    service="sns",
-    evidence="SetSubscriptionAttributes reference",
-    not_found_codes=_NOT_FOUND,
-    calls=(
-        Call("GetSubscriptionAttributes", {"SubscriptionArn": _get_confirmed_arn}, result_path="Attributes"),
-    ),
-    properties={
-        "DeliveryPolicy": Prop(non_empty(json_document), write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
-        "Endpoint": Prop(),
-        "FilterPolicy": Prop(
-            non_empty(json_document),
-            write=_SUBSCRIPTION_ATTRIBUTES,
-            unset={},
-            warn="the set of delivered messages changes",
-        ),
-        "FilterPolicyScope": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset="MessageAttributes"),
-        "Protocol": Prop(),
-        "RawMessageDelivery": Prop(flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False),
-        "RedrivePolicy": Prop(non_empty(json_document), write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
-        "ReplayPolicy": Prop(
-            non_empty(json_document),
-            write=_SUBSCRIPTION_ATTRIBUTES,
-            unset="",
-            warn="archived messages are delivered again",
-        ),
-        "SubscriptionRoleArn": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
-        "TopicArn": Prop(),
-    },
-    writes=(_SUBSCRIPTION_ATTRIBUTES,),
-)
-
-TYPES = (SUBSCRIPTION, TOPIC, TOPIC_POLICY)
+TYPES = (TOPIC, TOPIC_POLICY)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
@@ -21,7 +21,8 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, tag_map
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, refers_to
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -240,6 +241,14 @@ _USER_POOL_CHILDREN = (
     ),
 )
 
+
+def _find_federation_attribute(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Cognito adds the `identities` attribute to a pool that has an identity provider."""
+    for provider in stack.of_type("AWS::Cognito::UserPoolIdentityProvider"):
+        if refers_to(provider.properties.get("UserPoolId"), record):
+            yield MatchByField("Name", "identities")
+
+
 USER_POOL = ParentType(
     name="AWS::Cognito::UserPool",
     service="cognito-idp",
@@ -305,6 +314,7 @@ USER_POOL = ParentType(
             initial_value=UNKNOWN,
             refuse="user attributes cannot be changed or removed",
             evidence=RECORDED,
+            owned_by=_find_federation_attribute,
         ),
         "Schema.*.Name": Prop(kind=ComparisonKind.CUSTOM_NAME, evidence="SchemaAttributeType reference"),
         "SmsAuthenticationMessage": Prop(empty="", write=_POOL),
@@ -340,34 +350,4 @@ LOG_DELIVERY = ResourceType(
     },
 )
 
-USER_POOL_RESOURCE_SERVER = ResourceType(
-    name="AWS::Cognito::UserPoolResourceServer",
-    properties={"Scopes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
-)
-
-
-USER_POOL_USER = ResourceType(
-    name="AWS::Cognito::UserPoolUser",
-    properties={
-        "UserAttributes": Prop(
-            kind=ComparisonKind.AT_LEAST, evidence="a recorded response also contains `sub`"
-        ),
-    },
-)
-
-USER_POOL_CLIENT = ResourceType(
-    name="AWS::Cognito::UserPoolClient",
-    properties={
-        "EnableTokenRevocation": Prop(initial_value=True, evidence=RECORDED),
-        "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
-    },
-)
-
-
-TYPES = (
-    USER_POOL,
-    LOG_DELIVERY,
-    USER_POOL_RESOURCE_SERVER,
-    USER_POOL_USER,
-    USER_POOL_CLIENT,
-)
+TYPES = (USER_POOL, LOG_DELIVERY)

@@ -1,0 +1,63 @@
+"""Decide whether a value is equivalent to a missing one."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare.explain import trace_rule
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.values import ValueComparator, is_disabled, is_empty
+from driftwarden.core.model import UNKNOWN, SecretText
+
+
+def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool:
+    """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
+    if value is None or (is_empty(value) and not prop.closed) or prop.is_default(value):
+        return True
+    return (value == "" and not prop.free) or values.has_no_user_tags(prop, value)
+
+
+@trace_rule
+def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
+    """The recorded value is equivalent to an unset property."""
+    if is_unset(values, prop, state) or (isinstance(state, SecretText) and prop.never_read_back):
+        return True
+    if not values.observed and _is_omitted_by_aws(prop, state):
+        return True
+    if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
+        return _has_only_defaults(values, prop, state)
+    return False
+
+
+@trace_rule
+def _is_omitted_by_aws(prop: PropertyContext, state: Any) -> bool:
+    """AWS may omit write-only, create-only and deprecated properties, and flags that are false."""
+    if prop.never_read_back or prop.create_only or prop.deprecated:
+        return True
+    if isinstance(state, Mapping | list) or prop.free:
+        return False
+    disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
+    return disabled and not prop.shape.default and prop.get_initial_value({}) is not True
+
+
+@trace_rule
+def is_required_scalar(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
+    """A required field cannot have been removed, so AWS omitted it from the response."""
+    is_scalar = not isinstance(state, Mapping | list)
+    return is_scalar and not values.observed and not prop.free and prop.shape.required
+
+
+@trace_rule
+def _has_only_defaults(values: ValueComparator, prop: PropertyContext, state: Mapping[str, Any]) -> bool:
+    """The object is disabled, or contains only defaults and write-only values."""
+    if is_disabled(state) and not prop.shape.required:
+        return True
+    for key, value in state.items():
+        child = prop.get_child(key)
+        if isinstance(value, SecretText) or value is UNKNOWN:
+            return False
+        switched_off = value is False and key.endswith("Enabled")
+        if not switched_off and not is_equivalent_to_absent(values, child, value):
+            return False
+    return True

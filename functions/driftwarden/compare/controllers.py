@@ -1,0 +1,83 @@
+"""Update a baseline with the changes that declared controllers made since the deployment.
+
+Comparison and revert both use the updated baseline, so such changes are neither reported nor undone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.explain import trace_rule
+from driftwarden.compare.rules import WILDCARD, PropertyContext, get_root_context
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.spec.controllers import ControlledValue, Controller
+from driftwarden.resources.spec.responses import get_path
+
+
+def apply_controllers(
+    record: ResourceState, baseline: Properties, live: Properties, context: ComparisonContext
+) -> tuple[ResourceState, Properties]:
+    """Apply the type's `controlled_by` rules. The inputs are not modified.
+
+    Args:
+        record: The resource's entry in the state file.
+        baseline: The expected properties, with dynamic references resolved.
+        live: All properties read from AWS.
+        context: The stack that contains the resource.
+
+    Returns:
+        The record and the baseline. A declared property that the baseline lacks is updated in the record.
+    """
+    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    template = record.properties
+    for pattern, controller in root.rules.controlled_by.items():
+        uncaptured = pattern[0] in template and pattern[0] not in baseline
+        value = ControlledValue(
+            record=record,
+            stack=context,
+            other_stacks=context.other_stacks,
+            live=live,
+            declared=record.properties,
+            expected=template if uncaptured else baseline,
+            actual=live,
+        )
+        updated = _apply(controller, root, pattern, value)
+        template, baseline = (updated, baseline) if uncaptured else (template, updated)
+    return (record if template is record.properties else replace(record, properties=template)), baseline
+
+
+def _apply(controller: Controller, prop: PropertyContext, rest: SchemaPath, value: ControlledValue) -> Any:
+    """Return `value.expected` with the rule applied at the path `rest`. Elements are paired by index."""
+    expected = value.expected
+    if not rest:
+        before = value.declared if expected is ABSENT else expected
+        after = controller(replace(value, expected=before))
+        return after if _is_set_by_controller(prop, before, after) else expected
+    if rest[0] == WILDCARD and isinstance(expected, list):
+        return [
+            _apply(controller, prop.element, rest[1:], _descend(value, str(index), item))
+            for index, item in enumerate(expected)
+        ]
+    if not isinstance(expected, Mapping):
+        return expected
+    child = _descend(value, rest[0], expected.get(rest[0], ABSENT))
+    updated = _apply(controller, prop.get_child(rest[0]), rest[1:], child)
+    if updated is child.expected:
+        return expected
+    return {key: item for key, item in {**expected, rest[0]: updated}.items() if item is not ABSENT}
+
+
+def _descend(value: ControlledValue, step: str, expected: Any) -> ControlledValue:
+    return replace(
+        value, declared=get_path(value.declared, step), expected=expected, actual=get_path(value.actual, step)
+    )
+
+
+@trace_rule
+def _is_set_by_controller(_: PropertyContext, before: Any, after: Any) -> bool:
+    """A deployment, schedule, attachment or AWS maintenance feature of the stack sets this value."""
+    return bool(before != after)

@@ -1,0 +1,34 @@
+"""Rules that apply to an object as a whole, before its fields are compared."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.values import has_enabled_false
+
+
+def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Replace fields that only the service API has with their template equivalents."""
+    for key in value.keys() - prop.shape.properties.keys():
+        convert = prop.rules.successors.get((*prop.pattern, key))
+        if convert and isinstance(value[key], Mapping):
+            value = {**{name: item for name, item in value.items() if name != key}, **convert(value[key])}
+    return value
+
+
+def selects_other_variant(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
+    """Return whether two single-key objects select different variants, such as `Allow: {}` and `Block: {}`.
+
+    Everywhere else, an empty object is equivalent to a missing one.
+    """
+    both = (*state.values(), *aws.values())
+    is_union = len(state) == len(aws) == 1 and all(isinstance(value, Mapping) for value in both)
+    return is_union and state.keys() != aws.keys() and {} in both
+
+
+def are_both_disabled(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
+    """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
+    is_flat = not any(isinstance(value, Mapping | list) for value in state.values())
+    return is_flat and has_enabled_false(state) and has_enabled_false(aws)

@@ -1,0 +1,117 @@
+"""Heuristics that tell user-configured values from service defaults when no default is known."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare import name_rules
+from driftwarden.compare.canonical.arns import ARN
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import get_statements, is_policy
+from driftwarden.compare.children import iter_strings
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.values import is_disabled
+from driftwarden.core.model import ResourceState
+
+
+def looks_user_configured(prop: PropertyContext, aws: Any, record: ResourceState) -> bool:
+    """Return whether an undeclared value is of a kind that services do not set by default.
+
+    These are collections of names or documents, ARNs of customer resources, enabled opt-in flags, and a
+    stopped resource status. A value that only restates the template or the physical id is derived by AWS.
+    """
+    if isinstance(aws, list | Mapping):
+        if isinstance(aws, Mapping) and (is_disabled(aws) or name_rules.SETTINGS_DOCUMENT.search(prop.name)):
+            return False
+        return not (_has_only_options(prop, aws) or _is_derived(aws, record))
+    if isinstance(aws, str):
+        if _is_resource_status(prop):
+            return aws.lower() in name_rules.STOPPED_VALUES
+        arn = ARN.fullmatch(aws)
+        return arn is not None and not (_may_be_service_owned(arn) or _is_derived(aws, record))
+    return aws is True and name_rules.OPT_IN_FLAG.search(prop.name) is not None
+
+
+def has_extra_security_groups(prop: PropertyContext, aws: Any, record: ResourceState) -> bool:
+    """Return whether an undeclared security group list contains more than the VPC's default group."""
+    if not (name_rules.SECURITY_GROUPS.search(prop.name) and isinstance(aws, list) and len(aws) > 1):
+        return False
+    return not any(map(name_rules.SECURITY_GROUP_SOURCE.search, record.properties))
+
+
+def is_external(aws: Any, record: ResourceState, account_id: str | None) -> bool:
+    """Match another account's key or role, and a policy that allows everyone or another account."""
+    document = try_parse_json(aws)
+    if is_policy(document):
+        return any(_allows_external(statement, account_id) for statement in get_statements(document))
+    arn = ARN.fullmatch(aws) if isinstance(aws, str) else None
+    if arn is None or arn["service"] not in ("kms", "iam"):
+        return False
+    return _is_other_account(arn["account"], account_id) and not _is_derived(aws, record)
+
+
+def _allows_external(statement: Mapping[str, Any], account_id: str | None) -> bool:
+    for principal in iter_strings(statement.get("Principal")) if statement["Effect"] == "Allow" else ():
+        arn = ARN.fullmatch(principal)
+        is_public = principal == "*" and not statement.get("Condition")
+        if is_public or _is_other_account(arn["account"] if arn else principal, account_id):
+            return True
+    return False
+
+
+def _is_other_account(account: str, account_id: str | None) -> bool:
+    return account_id is not None and account.isdecimal() and account != account_id
+
+
+def _has_only_options(prop: PropertyContext, aws: Any) -> bool:
+    """Match a collection of enum values and flags, such as the features that a service enables by default."""
+    if isinstance(aws, list):
+        return all(_has_only_options(prop.element, item) for item in aws)
+    if isinstance(aws, Mapping):
+        return bool(prop.shape.properties) and all(
+            _has_only_options(prop.get_child(key), item) for key, item in aws.items()
+        )
+    if isinstance(aws, str):
+        return (
+            prop.shape.case_insensitive
+            or aws.lower() in ("", "default")
+            or name_rules.ENUM_VALUE.fullmatch(aws) is not None
+        )
+    return aws is None or isinstance(aws, bool)
+
+
+def _is_derived(aws: Any, record: ResourceState) -> bool:
+    """Return whether every string in the value names the resource, its parent, or a declared value."""
+    known = {*iter_strings(record.properties), *record.physical_id.split("|")}
+    strings = list(filter(None, iter_strings(aws)))
+    return bool(strings) and all(text in known or _is_arn_of(text, known) for text in strings)
+
+
+def _is_arn_of(text: str, known: set[str]) -> bool:
+    arn = ARN.fullmatch(text)
+    if arn is None:
+        return False
+    is_parent = any(other.startswith((f"{text}:", f"{text}/")) for other in known)
+    # A role often shares its name with the resource that uses it.
+    return is_parent or (arn["service"] != "iam" and re.split("[:/]", text)[-1] in known)
+
+
+def _is_resource_status(prop: PropertyContext) -> bool:
+    """Return whether this enum is the whole resource's status, such as `State` or a flow's `FlowStatus`."""
+    match = (
+        name_rules.RESOURCE_STATUS.fullmatch(prop.name)
+        if len(prop.path) == 1 and prop.shape.case_insensitive
+        else None
+    )
+    return match is not None and prop.rules.name.endswith(match[1])
+
+
+def _may_be_service_owned(arn: re.Match[str]) -> bool:
+    """Match AWS's own resources, service-linked roles, and KMS keys, which may be AWS managed."""
+    return (
+        not arn["account"].isdecimal()
+        or arn["service"] == "kms"
+        or arn["resource"].startswith("role/aws-service-role/")
+    )

@@ -1,0 +1,11 @@
+"""Warm pools of Auto Scaling groups."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+WARM_POOL = ResourceType(
+    name="AWS::AutoScaling::WarmPool",
+    evidence="PutWarmPool reference",
+    properties={"MinSize": Prop(default=0), "PoolState": Prop(default="Stopped")},
+)

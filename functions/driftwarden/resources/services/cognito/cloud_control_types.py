@@ -1,0 +1,57 @@
+"""Comparison rules for the Cognito types that Cloud Control reads."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+USER_POOL_RESOURCE_SERVER = ResourceType(
+    name="AWS::Cognito::UserPoolResourceServer",
+    properties={"Scopes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+)
+
+
+USER_POOL_USER = ResourceType(
+    name="AWS::Cognito::UserPoolUser",
+    properties={
+        "UserAttributes": Prop(
+            kind=ComparisonKind.AT_LEAST, evidence="a recorded response also contains `sub`"
+        ),
+    },
+)
+
+USER_POOL_CLIENT = ResourceType(
+    name="AWS::Cognito::UserPoolClient",
+    properties={
+        "AuthSessionValidity": Prop(initial_value=3, evidence=RECORDED),
+        "EnableTokenRevocation": Prop(initial_value=True, evidence=RECORDED),
+        "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
+    },
+)
+
+
+IDENTITY_POOL_ROLE_ATTACHMENT = ResourceType(
+    name="AWS::Cognito::IdentityPoolRoleAttachment",
+    properties={
+        "RoleMappings.*.RulesConfiguration.Rules": Prop(
+            kind=ComparisonKind.ORDERED, evidence="RulesConfigurationType reference"
+        )
+    },
+)
+
+
+USER_POOL_IDENTITY_PROVIDER = ResourceType(
+    name="AWS::Cognito::UserPoolIdentityProvider",
+    properties={"AttributeMapping": Prop(initial_value=UNKNOWN, evidence="Cognito guide, on usernames")},
+)
+
+
+TYPES = (
+    USER_POOL_IDENTITY_PROVIDER,
+    IDENTITY_POOL_ROLE_ATTACHMENT,
+    USER_POOL_RESOURCE_SERVER,
+    USER_POOL_USER,
+    USER_POOL_CLIENT,
+)

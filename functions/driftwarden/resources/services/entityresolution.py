@@ -1,0 +1,21 @@
+"""Comparison rules for AWS::EntityResolution resources."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+MATCHING_WORKFLOW = ResourceType(
+    name="AWS::EntityResolution::MatchingWorkflow",
+    properties={
+        "ResolutionTechniques.RuleBasedProperties.Rules": Prop(
+            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules form a waterfall"
+        ),
+        "ResolutionTechniques.RuleConditionProperties.Rules": Prop(
+            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules form a waterfall"
+        ),
+    },
+)
+
+
+TYPES = (MATCHING_WORKFLOW,)

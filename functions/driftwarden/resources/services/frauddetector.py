@@ -1,0 +1,16 @@
+"""Comparison rules for AWS::FraudDetector resources."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+DETECTOR = ResourceType(
+    name="AWS::FraudDetector::Detector",
+    properties={
+        "Rules": Prop(kind=ComparisonKind.ORDERED, evidence="CreateDetectorVersion reference: FIRST_MATCHED")
+    },
+)
+
+
+TYPES = (DETECTOR,)

@@ -1,0 +1,156 @@
+"""Database settings that change through managed upgrades, failover and cluster membership."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.controllers import (
+    ControlledValue,
+    accept_if,
+    get_setting,
+    is_automatic_upgrade,
+)
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.sources import BUG_REPORT, UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+_CLUSTER_SETTINGS: Final = {
+    **{
+        name: name
+        for name in (
+            "AllocatedStorage",
+            "BackupRetentionPeriod",
+            "DatabaseInsightsMode",
+            "EnableCloudwatchLogsExports",
+            "EnableIAMDatabaseAuthentication",
+            "EngineLifecycleSupport",
+            "ManageMasterUserPassword",
+            "MasterUserSecret",
+            "NetworkType",
+            "Port",
+            "PreferredBackupWindow",
+            "StorageType",
+            "DeletionProtection",
+        )
+    },
+    "VPCSecurityGroups": "VpcSecurityGroupIds",
+}
+"""Instance properties that a member can change only through its cluster, with their names on the cluster."""
+
+_OVERRIDABLE_SETTINGS: Final = {
+    "AutoMinorVersionUpgrade": "AutoMinorVersionUpgrade",
+    "EnablePerformanceInsights": "PerformanceInsightsEnabled",
+    "MonitoringInterval": "MonitoringInterval",
+    "MonitoringRoleArn": "MonitoringRoleArn",
+    "PerformanceInsightsKMSKeyId": "PerformanceInsightsKmsKeyId",
+    "PerformanceInsightsRetentionPeriod": "PerformanceInsightsRetentionPeriod",
+}
+"""Instance properties that a member inherits, but that can also be edited on the instance."""
+
+
+def inherit_from_cluster(properties: Mapping[str, Prop]) -> dict[str, Prop]:
+    """Add controller rules to the instance properties that a cluster member inherits."""
+    return {
+        name: replace(
+            prop,
+            controlled_by=accept_if(partial(_is_inherited, name)),
+            evidence=prop.evidence or "ModifyDBInstance reference",
+        )
+        if name in _CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS
+        else prop
+        for name, prop in properties.items()
+    }
+
+
+def _is_inherited(name: str, value: ControlledValue) -> bool:
+    if value.declared is not ABSENT or "DBClusterIdentifier" not in value.record.properties:
+        return False
+    setting = _get_cluster_setting(value, (_CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS)[name])
+    if setting is ABSENT or isinstance(setting, Mapping):
+        return name in _CLUSTER_SETTINGS  # An edit is reported on the cluster.
+    ours, theirs = (
+        {str(item).lower() for item in list_or_empty(side) or [side]} for side in (setting, value.actual)
+    )
+    return ours == theirs
+
+
+def _get_cluster_setting(value: ControlledValue, name: str) -> Any:
+    for cluster in value.stack.of_type(value.record.resource_type.replace("DBInstance", "DBCluster")):
+        if _names_cluster(value.record.properties.get("DBClusterIdentifier"), cluster):
+            return cluster.properties.get(name, ABSENT)
+    return ABSENT
+
+
+def _names_cluster(name_or_arn: Any, cluster: ResourceState) -> bool:
+    return str(name_or_arn).rpartition(":")[2].lower() == cluster.physical_id.lower()
+
+
+def is_instance_upgrade(value: ControlledValue) -> bool:
+    """Match an automatic upgrade, or the version that a member takes from its cluster."""
+    return (
+        value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
+    ) or is_automatic_upgrade(value)
+
+
+def is_cluster_upgrade(value: ControlledValue) -> bool:
+    """Match an automatic upgrade. One member that opts out disables them for the cluster."""
+    return is_automatic_upgrade(value) and not any(
+        str(get_setting(member, "AutoMinorVersionUpgrade")).lower() == "false"
+        for member in value.stack.of_type(value.record.resource_type.replace("DBCluster", "DBInstance"))
+        if _names_cluster(member.properties.get("DBClusterIdentifier"), value.record)
+    )
+
+
+def is_zone_failover(value: ControlledValue) -> bool:
+    """Match the zone of a Multi-AZ instance, or of a cluster member that does not pin one."""
+    return value.is_enabled("MultiAZ") or (
+        value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
+    )
+
+
+def is_storage_baseline(value: ControlledValue) -> bool:
+    """Match the IOPS and throughput that gp3 storage gets when autoscaling takes it to four volumes."""
+    grew = str(value.live.get("AllocatedStorage")) != str(get_setting(value.record, "AllocatedStorage"))
+    return grew and value.declared is ABSENT and (value.expected, value.actual) in ((3000, 12000), (125, 500))
+
+
+def _list_global_clusters(value: ControlledValue) -> list[str]:
+    return [
+        other.physical_id
+        for other in value.stack.of_type(value.record.resource_type.replace("DBCluster", "GlobalCluster"))
+        if _names_cluster(other.properties.get("SourceDBClusterIdentifier"), value.record)
+    ]
+
+
+def is_declared_global_cluster(value: ControlledValue) -> bool:
+    """Match the global cluster that the stack creates from this cluster."""
+    return value.actual in _list_global_clusters(value)
+
+
+def resolve_replication_source(value: ControlledValue) -> Any:
+    """Expect the live source on a member of a global cluster, because a switchover reverses the roles."""
+    is_member = "GlobalClusterIdentifier" in value.record.properties or _list_global_clusters(value)
+    return value.actual if is_member and value.declared is ABSENT else value.expected
+
+
+def _is_current_writer(value: ControlledValue) -> bool:
+    """The source cannot be edited. AWS reports the current writer, which changes with each switchover."""
+    old, new = (str(arn).split(":") for arn in (value.expected, value.actual))
+    return new[5:6] == ["cluster"] and old[3:4] != new[3:4]  # Members are in different regions.
+
+
+def build_global_cluster_type(name: str) -> ResourceType:
+    """Build the global cluster type of RDS, DocumentDB or Neptune."""
+    return ResourceType(
+        name=name,
+        properties={
+            "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=UNDOCUMENTED),
+            "SourceDBClusterIdentifier": Prop(
+                controlled_by=accept_if(_is_current_writer), evidence=BUG_REPORT
+            ),
+        },
+    )

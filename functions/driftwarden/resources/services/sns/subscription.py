@@ -1,0 +1,67 @@
+"""Amazon SNS subscriptions."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.sns.topic import NOT_FOUND, PENDING
+from driftwarden.resources.spec.converters import (
+    flag,
+    json_document,
+    non_empty,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+
+
+def _get_confirmed_arn(context: ResourceRead) -> object:
+    """Return the subscription ARN, or ABSENT while confirmation is pending."""
+    return ABSENT if context.id in PENDING else context.id
+
+
+_SUBSCRIPTION_ATTRIBUTES = Write(
+    "SetSubscriptionAttributes",
+    {"SubscriptionArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
+    style="each",
+)
+
+SUBSCRIPTION = ResourceType(
+    name="AWS::SNS::Subscription",
+    service="sns",
+    evidence="SetSubscriptionAttributes reference",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetSubscriptionAttributes", {"SubscriptionArn": _get_confirmed_arn}, result_path="Attributes"),
+    ),
+    properties={
+        "DeliveryPolicy": Prop(non_empty(json_document), write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
+        "Endpoint": Prop(),
+        "FilterPolicy": Prop(
+            non_empty(json_document),
+            write=_SUBSCRIPTION_ATTRIBUTES,
+            unset={},
+            warn="the set of delivered messages changes",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "FilterPolicyScope": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset="MessageAttributes"),
+        "Protocol": Prop(),
+        "RawMessageDelivery": Prop(flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False),
+        "RedrivePolicy": Prop(
+            non_empty(json_document),
+            write=_SUBSCRIPTION_ATTRIBUTES,
+            unset="",
+            never_defaulted=True,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "ReplayPolicy": Prop(
+            non_empty(json_document),
+            write=_SUBSCRIPTION_ATTRIBUTES,
+            unset="",
+            warn="archived messages are delivered again",
+        ),
+        "SubscriptionRoleArn": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
+        "TopicArn": Prop(),
+    },
+    writes=(_SUBSCRIPTION_ATTRIBUTES,),
+)

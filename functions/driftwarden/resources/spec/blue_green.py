@@ -1,0 +1,106 @@
+"""Controller rules for ECS and CodeDeploy blue/green deployments, shared by ECS and Elastic Load Balancing.
+
+Both shift traffic between two declared target groups, and rewrite the forward action as a weighted
+`ForwardConfig` (AdvancedConfiguration and TargetGroupPairInfo references).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+
+_TARGET_FIELDS: Final = ("TargetGroupArn", "ForwardConfig")
+
+
+@dataclass(frozen=True, slots=True)
+class TargetGroupPair:
+    """Two target groups, by ARN or name, and the ARNs of the listeners or rules that switch between them."""
+
+    groups: list[Any]
+    routes: list[Any]
+
+    def contains(self, arn: Any) -> bool:
+        """Return whether the target group with this ARN is one of the two."""
+        return isinstance(arn, str) and any(name in self.groups for name in (arn, *arn.split("/")[1:2]))
+
+
+def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
+    """Yield the pairs that the stack's ECS services and CodeDeploy deployment groups declare."""
+    for service in stack.of_type("AWS::ECS::Service"):
+        for balancer in list_or_empty(service.properties.get("LoadBalancers")):
+            config = get_path(balancer, "AdvancedConfiguration")
+            if isinstance(config, Mapping):
+                yield TargetGroupPair(
+                    [balancer.get("TargetGroupArn"), config.get("AlternateTargetGroupArn")],
+                    [
+                        config[name]
+                        for name in ("ProductionListenerRule", "TestListenerRule")
+                        if name in config
+                    ],
+                )
+    for group in stack.of_type("AWS::CodeDeploy::DeploymentGroup"):
+        for pair in list_or_empty(get_path(group.properties, "LoadBalancerInfo.TargetGroupPairInfoList")):
+            routes = (get_path(pair, f"{kind}TrafficRoute.ListenerArns") for kind in ("Prod", "Test"))
+            yield TargetGroupPair(
+                [get_path(item, "Name") for item in list_or_empty(get_path(pair, "TargetGroups"))],
+                [arn for route in routes for arn in list_or_empty(route)],
+            )
+
+
+def resolve_forward_action(value: ControlledValue) -> Any:
+    """Expect a listener or rule action's live targets if a deployment can have shifted traffic to them."""
+    before, after = _list_targets(value.expected), _list_targets(value.actual)
+    if not before or all(str(get_path(target, "Weight")) == "0" for target in after):
+        return value.expected
+    if before == after or (len(before) == len(after) == 1 and _get_arn(before[0]) == _get_arn(after[0])):
+        stacks = [value.stack]  # Traffic has not moved, so do not load other stacks.
+    else:
+        stacks = [value.stack, value.other_stacks]
+    if not any(
+        _is_routed(value.record, pair)
+        and all(pair.contains(_get_arn(target)) for target in (*before, *after))
+        for stack in stacks
+        for pair in find_target_group_pairs(stack)
+    ):
+        return value.expected
+    action = {key: item for key, item in value.expected.items() if key not in _TARGET_FIELDS}
+    action |= {key: item for key, item in value.actual.items() if key in _TARGET_FIELDS}
+    stickiness = get_path(value.expected, "ForwardConfig.TargetGroupStickinessConfig")
+    if stickiness is not ABSENT:
+        action["ForwardConfig"] = {"TargetGroups": after, "TargetGroupStickinessConfig": stickiness}
+    return action
+
+
+def is_other_group_of_pair(value: ControlledValue) -> bool:
+    """Match a target group ARN that a deployment replaced with the other one of its pair."""
+    return any(
+        pair.contains(value.expected) and pair.contains(value.actual)
+        for stack in (value.stack, value.other_stacks)
+        for pair in find_target_group_pairs(stack)
+    )
+
+
+def _is_routed(record: ResourceState, pair: TargetGroupPair) -> bool:
+    """CodeDeploy names a listener and also rewrites its rules. ECS may name a listener's default rule."""
+    rule_prefix = record.physical_id.replace(":listener/", ":listener-rule/") + "/"
+    return any(
+        route in (record.physical_id, record.properties.get("ListenerArn"))
+        or str(route).startswith(rule_prefix)
+        for route in pair.routes
+    )
+
+
+def _list_targets(action: Any) -> list[Any]:
+    arn = get_path(action, "TargetGroupArn")
+    weighted = list_or_empty(get_path(action, "ForwardConfig.TargetGroups"))
+    return weighted or ([] if arn is ABSENT else [{"TargetGroupArn": arn}])
+
+
+def _get_arn(target: Any) -> Any:
+    return get_path(target, "TargetGroupArn")

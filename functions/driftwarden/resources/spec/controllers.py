@@ -1,0 +1,133 @@
+"""Declarations for values that a controller changes: a deployment, a schedule, or AWS maintenance."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty, refers_to
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ControlledValue:
+    """The input of a controller rule. Missing values are ABSENT.
+
+    Attributes:
+        other_stacks: Loaded on first use, so consult it only for a change that `stack` does not explain.
+        live: All live properties of the resource.
+        declared: The value in the template.
+        expected: The value in the baseline, or in the template if it was not captured.
+        actual: The live value.
+    """
+
+    record: ResourceState
+    stack: SiblingLookup
+    other_stacks: SiblingLookup
+    live: Properties
+    declared: Any
+    expected: Any
+    actual: Any
+
+    def is_enabled(self, path: str) -> bool:
+        """Return whether the resource was deployed with the flag at a dotted path set to true."""
+        return str(get_setting(self.record, path)).lower() == "true"
+
+
+Controller: TypeAlias = Callable[[ControlledValue], Any]
+"""Returns the value to expect now: `expected`, updated with what the controller can have changed."""
+
+
+def get_setting(record: ResourceState, path: str) -> Any:
+    """Return the value at a dotted path from the template, else from the capture, else ABSENT."""
+    declared = get_path(record.properties, path)
+    return get_path(record.baseline, path) if declared is ABSENT else declared
+
+
+def accept_if(can_produce: Callable[[ControlledValue], bool]) -> Controller:
+    """Build a rule that expects the live value whenever the controller can have produced it."""
+
+    def resolve(value: ControlledValue) -> Any:
+        changed = value.actual is not ABSENT and value.actual != value.expected
+        return value.actual if changed and can_produce(value) else value.expected
+
+    return resolve
+
+
+def accept_new_default(old: Any, new: Any) -> Controller:
+    """Build a rule for a default that AWS changed on existing resources. It skips declared values."""
+    return accept_if(lambda value: value.declared is ABSENT and (value.expected, value.actual) == (old, new))
+
+
+def accept_new_options(key: str) -> Controller:
+    """Build a rule for a list that always contains every option of a service, identified by field `key`.
+
+    A user cannot add an element, so one that the capture lacks is an option that AWS launched later.
+    """
+
+    def resolve(value: ControlledValue) -> Any:
+        if (
+            value.expected is value.declared
+            or value.record.observed is None
+            or not list_or_empty(value.expected)
+        ):
+            return value.expected
+        known = [get_path(item, key) for item in (*value.expected, *list_or_empty(value.declared))]
+        return [
+            *value.expected,
+            *(item for item in list_or_empty(value.actual) if get_path(item, key) not in known),
+        ]
+
+    return resolve
+
+
+def is_later_version(before: Any, after: Any, *, fixed_parts: int) -> bool:
+    """Return whether a version increased while its text and first `fixed_parts` numbers stayed the same."""
+    if not (isinstance(before, str) and isinstance(after, str)):
+        return False
+    old, new = ([int(part) for part in re.findall(r"\d+", text)] for text in (before, after))
+    same_text = re.sub(r"[\d.]", "", before) == re.sub(r"[\d.]", "", after)
+    return same_text and old[:fixed_parts] == new[:fixed_parts] and old < new
+
+
+def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
+    """Return whether an engine version increased within its major version.
+
+    The major version is one number for PostgreSQL 10 and later, Oracle, Redis OSS and Valkey, and two numbers
+    for other engines (Amazon RDS User Guide, "Upgrading a DB instance engine version").
+    """
+    has_short_major = re.search("postgres|oracle|redis|valkey", str(engine).lower()) or re.fullmatch(
+        r"\d\d\.\d+", str(after)
+    )
+    return is_later_version(before, after, fixed_parts=1 if has_short_major and engine != "mariadb" else 2)
+
+
+def is_automatic_upgrade(value: ControlledValue) -> bool:
+    """Match a minor engine upgrade, unless the template, the capture or AWS says that upgrades are off."""
+    sides = value.record.properties, value.record.baseline, value.live
+    if any(str(side.get("AutoMinorVersionUpgrade")).lower() == "false" for side in sides):
+        return False
+    return is_minor_upgrade(get_setting(value.record, "Engine"), value.expected, value.actual)
+
+
+def accept_attached(type_name: str, reference: str, field: str) -> Controller:
+    """Build a rule for an undeclared value that an attachment resource sets after the capture.
+
+    Args:
+        type_name: The attachment's CloudFormation type.
+        reference: The attachment's property that names this resource.
+        field: The attachment's property that holds the value.
+    """
+    return accept_if(
+        lambda value: (
+            value.declared is ABSENT
+            and any(
+                refers_to(other.properties.get(reference), value.record)
+                and other.properties.get(field) == value.actual
+                for other in value.stack.of_type(type_name)
+            )
+        )
+    )

@@ -1,0 +1,147 @@
+"""Data classes that declare how a resource is updated. See `types.py` for paths and placeholders."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import KW_ONLY, dataclass, field
+from typing import Any, Literal, TypeAlias
+
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+
+
+def as_is(value: Any) -> Any:
+    """Return the value unchanged."""
+    return value
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Write:
+    """An API operation that reverts properties, called only if one of them drifted.
+
+    It sends the properties that name it as `write`. Used as a property's `remove`, it sends only `params`.
+    `style` selects the request body:
+
+        patch    only drifted properties; for APIs that keep omitted fields
+        whole    also undrifted ones, with live values; for APIs that reset omitted or linked fields
+        put      like `whole`, but omits unconfigured properties; for APIs that overwrite everything
+        each     one request per drifted property; the value goes in its field or in `{value}`
+        bare     only `params` and what `finalize_request` adds; for example start/stop operations
+        changes  patch operations; `Prop.request_path` is a JSON pointer, `unset=None` removes it
+
+    Attributes:
+        operation: API operation name.
+        params: Parameters that identify the resource, as in `Call`. Style `each` also provides `{member}` and
+            `{value}`.
+        style: See above.
+        request_path: Dotted request field that wraps the properties or patch operations.
+        when: Condition for sending the request.
+        check: Raises UpdateFailed if the request must not be sent.
+        finalize_request: Adds or removes dependent fields. An empty result is not sent.
+        wait_until: After the request, the main call is polled until this returns true.
+        already_applied_codes: Error codes that mean the change is already in effect.
+        service: boto3 service name, if it differs from the type's.
+        action: IAM action, if it is not `prefix:operation`.
+    """
+
+    operation: str
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any] = field(default_factory=dict)
+    _: KW_ONLY
+    style: Literal["patch", "whole", "put", "each", "bare", "changes"] = "patch"
+    request_path: str = ""
+    when: Callable[[ResourceUpdate], bool] | None = None
+    check: Callable[[ResourceUpdate], None] | None = None
+    finalize_request: Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]] | None = None
+    wait_until: Callable[[ResourceUpdate], bool] | None = None
+    already_applied_codes: tuple[str, ...] = ()
+    service: str = ""
+    action: str = ""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class TagWrite:
+    """The tag and untag operations of a resource type.
+
+    Only the difference is sent, removals first. AWS-managed keys (`aws:...`) are never changed.
+
+    Attributes:
+        tag: Operation that sets tags.
+        untag: Operation that removes tags.
+        params: Parameters that identify the resource in both operations.
+        tags_path: Dotted request field for the tags to set.
+        keys_path: Dotted request field for the keys to remove.
+        serialize_tags: Converts `[{Key, Value}]` to the request format.
+        serialize_keys: Converts a list of keys to the request format.
+        service: boto3 service name, if it differs from the type's.
+        actions: IAM actions of both operations, if they are not `prefix:operation`.
+    """
+
+    tag: str
+    untag: str
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
+    _: KW_ONLY
+    tags_path: str = "Tags"
+    keys_path: str = "TagKeys"
+    serialize_tags: Callable[[Any], Any] = tag_list
+    serialize_keys: Callable[[list[str]], Any] = as_is
+    service: str = ""
+    actions: tuple[str, str] | None = None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ListWrite:
+    """The operations that add and remove elements of a list property.
+
+    Only the difference is sent, additions first.
+
+    Attributes:
+        add: Operation that adds elements. If equal to `remove`, one request carries all changes.
+        remove: Operation that removes elements. If empty, extra live elements are kept.
+        params: Parameters that identify the resource in both operations.
+        key: Field that identifies an element. By default, whole elements are compared.
+        add_path: Dotted request field for an added element. By default, its fields are sent directly.
+        remove_path: Request field for a removed element or its key. Defaults to `key`, then `add_path`.
+        batched: True to send all elements in one request, or the maximum number per request.
+        check: Raises UpdateFailed if no request may be sent.
+        already_removed_codes: Error codes that mean the element is already removed.
+        limit_exceeded_code: Error code for a full list. An extra element is then removed first.
+        wait_until: After each request, the main call is polled until this returns true.
+    """
+
+    add: str
+    remove: str
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
+    _: KW_ONLY
+    key: str = ""
+    add_path: str = ""
+    remove_path: str = ""
+    batched: bool | int = False
+    check: Callable[[ResourceUpdate], None] | None = None
+    already_removed_codes: tuple[str, ...] = ()
+    limit_exceeded_code: str = ""
+    wait_until: Callable[[ResourceUpdate], bool] | None = None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class CustomWrite:
+    """A function that reverts properties with several dependent requests.
+
+    Use `Write` for a single request.
+
+    Attributes:
+        run: Called if one of its properties drifted. Sends requests with `ResourceUpdate.call`.
+        calls: Operations it may call: names, or `Write`s with only operation, service and action.
+        check: Raises UpdateFailed if it must not run.
+        can_unset: Whether it can also unset its properties.
+        writes_all_properties: Whether it handles every property, including those without a `Prop`.
+    """
+
+    run: Callable[[ResourceUpdate], None]
+    calls: tuple[Write | str, ...] = ()
+    _: KW_ONLY
+    check: Callable[[ResourceUpdate], None] | None = None
+    can_unset: bool = True
+    writes_all_properties: bool = False
+
+
+AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"
