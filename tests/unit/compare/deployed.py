@@ -1,0 +1,59 @@
+"""Compare one resource with the settings of a deployed scanner."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.remediation.desired import build_desired
+from driftwarden.scan.expected import ExpectationBuilder
+from driftwarden.secrets import OfflineResolver, resolve_baseline
+
+ACCOUNT, REGION = "111122223333", "eu-west-1"
+
+
+@dataclass(frozen=True)
+class Deployed:
+    """A resource with the physical id `app`. `siblings` maps type names to their properties."""
+
+    kind: str
+    template: dict[str, Any]
+    siblings: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+    def scan(self, capture: Any, live: Any) -> tuple[set[Any], dict[str, Any]]:
+        """Return the top-level properties that alert, and all properties after a revert."""
+        records = {
+            name: ResourceState(
+                logical_id=name,
+                resource_type=name if name.startswith("Custom") else f"AWS::{name}",
+                physical_id="other",
+                properties=properties,
+            )
+            for name, properties in self.siblings.items()
+        }
+        record = records["App"] = ResourceState(
+            logical_id="App",
+            resource_type=f"AWS::{self.kind}",
+            physical_id="app",
+            properties=self.template,
+            observed=capture,
+        )
+        state = StackState(
+            ref=StackRef("Shop", REGION),
+            version=1,
+            records=records,
+            origin=StateOrigin(bucket="", key="", etag=""),
+        )
+        context = ComparisonContext(region=REGION, account_id=ACCOUNT, stack="Shop", siblings=records)
+        resolve = partial(resolve_baseline, state=state, resolver=OfflineResolver())
+        expected = ExpectationBuilder(live=live, context=context, resolve=resolve, strict=True).build(
+            record, resolve(record)
+        )
+        result = compare(expected.record, expected.baseline.values, live, context)
+        desired = build_desired(
+            expected.record, expected.baseline, live, context, [change.path for change in result.changes]
+        )
+        return {change.path[0] for change in (*result.changes, *result.undeclared)}, desired.values

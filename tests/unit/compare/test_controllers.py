@@ -1,0 +1,293 @@
+"""Changes that a declared controller can make are quiet and survive a revert. Other changes are reported."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+import pytest
+
+from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
+
+GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format
+CLUSTER = f"arn:aws:rds:{{}}:{ACCOUNT}:cluster:{{}}".format
+PLATFORM = "64bit Amazon Linux 2023 v{} running Python {}".format
+
+
+@dataclass(frozen=True)
+class Case:
+    """Property `name` goes from `before` to `normal` through a controller, or to `edited` by hand."""
+
+    kind: str
+    name: str
+    before: Any
+    normal: Any
+    edited: Any = None
+    settings: dict[str, Any] = field(default_factory=dict)
+    siblings: dict[str, Any] = field(default_factory=dict)
+    declared: bool = True
+
+    def build(self, value: Any) -> dict[str, Any]:
+        return {**self.settings, self.name: value}
+
+    @property
+    def resource(self) -> Deployed:
+        return Deployed(self.kind, self.build(self.before) if self.declared else self.settings, self.siblings)
+
+
+def forward(*, sticky: bool = False, **weights: int) -> list[Any]:
+    groups = [{"TargetGroupArn": GROUP(name), "Weight": weight} for name, weight in weights.items()]
+    config = {"TargetGroups": groups, "TargetGroupStickinessConfig": {"Enabled": sticky}}
+    return [{"Type": "forward", "ForwardConfig": config}]
+
+
+def build_indexes(**reads: int) -> list[Any]:
+    return [
+        {"IndexName": name, "ProvisionedThroughput": {"ReadCapacityUnits": n}} for name, n in reads.items()
+    ]
+
+
+def build_shield_rule(owner: str) -> list[Any]:
+    arn = f"arn:aws:wafv2:{REGION}:{owner}:regional/rulegroup/ShieldMitigationRuleGroup_{ACCOUNT}_a/b"
+    return [{"Priority": 10_000_000, "Statement": {"RuleGroupReferenceStatement": {"Arn": arn}}}]
+
+
+def build_encryption(blocked: str) -> dict[str, Any]:
+    rule = {
+        "ServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"},
+        "BlockedEncryptionTypes": {"EncryptionType": [blocked]},
+    }
+    return {"ServerSideEncryptionConfiguration": [rule]}
+
+
+ADVANCED = {"AlternateTargetGroupArn": GROUP("green"), "ProductionListenerRule": "app"}
+ECS = {
+    "ECS::Service": {"LoadBalancers": [{"TargetGroupArn": GROUP("blue"), "AdvancedConfiguration": ADVANCED}]}
+}
+PAIR = {"TargetGroups": [{"Name": "blue"}, {"Name": "green"}], "ProdTrafficRoute": {"ListenerArns": ["app"]}}
+CODEDEPLOY = {
+    "CodeDeploy::DeploymentGroup": {
+        "LoadBalancerInfo": {"TargetGroupPairInfoList": [PAIR]},
+        "AutoScalingGroups": ["app"],
+    }
+}
+NIGHT = {"ScheduledActions": [{"ScalableTargetAction": {"MinCapacity": 0, "MaxCapacity": 0}}]}
+GROUP_NIGHT = {"AutoScaling::ScheduledAction": {"AutoScalingGroupName": "app", "MinSize": 0, "MaxSize": 0}}
+TARGET, BOUNDS = "ApplicationAutoScaling::ScalableTarget", {"MinCapacity": 2, "MaxCapacity": 9}
+ASG, RULE, DB = "AutoScaling::AutoScalingGroup", "ElasticLoadBalancingV2::ListenerRule", "RDS::DBInstance"
+
+CASES = {
+    "ECS traffic shift": Case(
+        RULE,
+        "Actions",
+        [{"Type": "forward", "TargetGroupArn": GROUP("blue")}],
+        forward(blue=0, green=100),
+        forward(blue=0, third=100),
+        siblings=ECS,
+    ),
+    "CodeDeploy traffic shift": Case(
+        "ElasticLoadBalancingV2::Listener",
+        "DefaultActions",
+        forward(blue=1),
+        forward(blue=90, green=10),
+        forward(blue=0, green=0),
+        siblings=CODEDEPLOY,
+    ),
+    "released target group": Case(
+        "ECS::Service",
+        "LoadBalancers",
+        [{"TargetGroupArn": GROUP("blue")}],
+        [{"TargetGroupArn": GROUP("green")}],
+        [{"TargetGroupArn": GROUP("third")}],
+        siblings=CODEDEPLOY,
+    ),
+    "released revision": Case(
+        "ECS::Service",
+        "TaskDefinition",
+        "web:1",
+        "web:8",
+        "miner:1",
+        {"DeploymentController": {"Type": "CODE_DEPLOY"}},
+    ),
+    "daemon": Case(
+        "ECS::Service", "DesiredCount", 2, 7, None, {"SchedulingStrategy": "DAEMON"}, declared=False
+    ),
+    "scheduled bound": Case(TARGET, "MaxCapacity", 9, 0, 5, NIGHT),
+    "scheduled count": Case(
+        "ECS::Service",
+        "DesiredCount",
+        2,
+        0,
+        10,
+        siblings={
+            TARGET: {
+                "ResourceId": "service/c/app",
+                "ScalableDimension": "ecs:service:DesiredCount",
+                **BOUNDS,
+                **NIGHT,
+            }
+        },
+    ),
+    "scheduled size": Case(ASG, "MaxSize", "8", 0, 4, siblings=GROUP_NIGHT),
+    "scheduled capacity": Case(ASG, "DesiredCapacity", 2, 0, 5, {"MinSize": 1, "MaxSize": 8}, GROUP_NIGHT),
+    "next run": Case(
+        "AutoScaling::ScheduledAction",
+        "StartTime",
+        "2030-01-01T09:00:00Z",
+        "2030-03-01T09:00:00Z",
+        None,
+        {"Recurrence": "0 9 * * *"},
+    ),
+    "scaled index": Case(
+        "DynamoDB::Table",
+        "GlobalSecondaryIndexes",
+        build_indexes(a=5, b=5),
+        build_indexes(b=5, a=9),
+        build_indexes(a=5, b=9),
+        siblings={
+            TARGET: {
+                "ResourceId": "table/app/index/a",
+                "ScalableDimension": "dynamodb:index:ReadCapacityUnits",
+                **BOUNDS,
+            }
+        },
+    ),
+    "warm index": Case(
+        "DynamoDB::Table",
+        "GlobalSecondaryIndexes",
+        [{"IndexName": "a", "WarmThroughput": {"ReadUnitsPerSecond": 12000}}],
+        [{"IndexName": "a", "WarmThroughput": {"ReadUnitsPerSecond": 24000}}],
+        [],
+    ),
+    "MariaDB upgrade": Case(DB, "EngineVersion", "10.6.14", "10.6.20", "10.11.9", {"Engine": "mariadb"}),
+    "SQL Server upgrade": Case(DB, "EngineVersion", "15.00.4316.3.v1", "15.00.4420.2.v1", "16.00.4175.1.v1"),
+    "Aurora upgrade": Case(
+        "RDS::DBCluster",
+        "EngineVersion",
+        "8.0.mysql_aurora.3.04.0",
+        "8.0.mysql_aurora.3.08.2",
+        "8.4.mysql_aurora.8.4.0",
+    ),
+    "Neptune upgrade": Case("Neptune::DBCluster", "EngineVersion", "1.3.1.0", "1.3.4.0", "1.4.0.0"),
+    "Redis upgrade": Case(
+        "ElastiCache::ReplicationGroup", "EngineVersion", "6.0", "6.2.6", "7.0", {"Engine": "redis"}
+    ),
+    "platform update": Case(
+        "ElasticBeanstalk::Environment",
+        "SolutionStackName",
+        PLATFORM("4.0.1", "3.11"),
+        PLATFORM("4.3.0", "3.11"),
+        PLATFORM("4.3.0", "3.12"),
+        {"OptionSettings": [{"OptionName": "ManagedActionsEnabled", "Value": "true"}]},
+    ),
+    "zone failover": Case(DB, "AvailabilityZone", "a", "b", None, {"MultiAZ": True}, declared=False),
+    "node failover": Case(
+        "ElastiCache::ReplicationGroup",
+        "SnapshottingClusterId",
+        "app-001",
+        "app-002",
+        "x-001",
+        {"AutomaticFailoverEnabled": True},
+    ),
+    "switchover": Case(
+        "RDS::GlobalCluster",
+        "SourceDBClusterIdentifier",
+        CLUSTER(REGION, "a"),
+        CLUSTER("us-east-1", "b"),
+        CLUSTER(REGION, "b"),
+    ),
+    "cluster member": Case(
+        DB,
+        "MonitoringInterval",
+        10,
+        60,
+        0,
+        {"DBClusterIdentifier": "other"},
+        {"RDS::DBCluster": {"MonitoringInterval": 60}},
+        declared=False,
+    ),
+    "attached volume": Case(
+        "EC2::Instance",
+        "BlockDeviceMappings",
+        [],
+        [{"DeviceName": "f"}],
+        [{"DeviceName": "g"}],
+        siblings={"EC2::VolumeAttachment": {"InstanceId": "app", "Device": "f"}},
+    ),
+    "CodeDeploy hook": Case(
+        ASG,
+        "LifecycleHookSpecificationList",
+        [],
+        [{"LifecycleHookName": "CodeDeploy-managed-automatic-launch-deployment-hook-x"}],
+        [{"LifecycleHookName": "x"}],
+        siblings=CODEDEPLOY,
+    ),
+    "draining hook": Case(
+        ASG,
+        "LifecycleHookSpecificationList",
+        [],
+        [{"LifecycleHookName": "ecs-managed-draining-termination-hook"}],
+        siblings={"ECS::CapacityProvider": {"AutoScalingGroupProvider": {"AutoScalingGroupArn": "app"}}},
+    ),
+    "Shield rule": Case(
+        "WAFv2::WebACL", "Rules", [], build_shield_rule("444455556666"), build_shield_rule(ACCOUNT)
+    ),
+    "new default": Case(
+        "S3::Bucket", "BucketEncryption", build_encryption("NONE"), build_encryption("SSE-C"), declared=False
+    ),
+    "new feature": Case(
+        "GuardDuty::Detector",
+        "Features",
+        [{"Name": "A", "Status": "ENABLED"}],
+        [{"Name": name, "Status": "ENABLED"} for name in "AB"],
+        [{"Name": "A", "Status": "DISABLED"}],
+        declared=False,
+    ),
+    "service tag": Case(
+        "KinesisFirehose::DeliveryStream",
+        "Tags",
+        [],
+        [{"Key": "LogDeliveryEnabled", "Value": "true"}],
+        [{"Key": "eks:cluster-name", "Value": "a"}],
+    ),
+    "automatic deployment": Case(
+        "ApiGatewayV2::Stage", "DeploymentId", "a", "b", None, {"AutoDeploy": True}, declared=False
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_controller_change_is_quiet_before_and_after_the_next_deploy(name: str) -> None:
+    case = CASES[name]
+    live = case.build(case.normal)
+    for capture in (None, case.build(case.before), live):
+        assert case.resource.scan(capture, live) == (set(), live)
+
+
+@pytest.mark.parametrize("name", [name for name, case in CASES.items() if case.edited is not None])
+def test_value_that_the_controller_cannot_produce_is_reported(name: str) -> None:
+    case = CASES[name]
+    assert case.resource.scan(case.build(case.before), case.build(case.edited))[0] == {case.name}
+
+
+@pytest.mark.parametrize(
+    "name", [name for name, case in CASES.items() if case.siblings or case.settings.keys() - {"Engine"}]
+)
+def test_same_change_without_the_controller_is_reported(name: str) -> None:
+    case = CASES[name]
+    capture = {case.name: case.before}
+    resource = Deployed(case.kind, capture if case.declared else {})
+    assert resource.scan(capture, {case.name: case.normal})[0] == {case.name}
+
+
+def test_revert_of_another_field_keeps_shifted_traffic() -> None:
+    template = {"Actions": forward(blue=1)}
+    _, reverted = Deployed(RULE, template, ECS).scan(template, {"Actions": forward(green=1, sticky=True)})
+    assert reverted == {"Actions": forward(green=1)}
+
+
+def test_upgrade_is_reported_if_aws_or_a_member_says_that_upgrades_are_off() -> None:
+    old, new, off = {"EngineVersion": "16.3"}, {"EngineVersion": "16.4"}, {"AutoMinorVersionUpgrade": False}
+    assert "EngineVersion" in Deployed(DB, old).scan(old, new | off)[0]
+    cluster = Deployed("RDS::DBCluster", old, {DB: {"DBClusterIdentifier": "app", **off}})
+    assert cluster.scan(old, new)[0] == {"EngineVersion"}
