@@ -10,7 +10,7 @@ from moto.backends import get_backend
 
 from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.remediation.writes import get_written_properties
-from driftwarden.resources.services.cognito import _POOL, _PRESERVED_FIELDS, USER_POOL
+from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
