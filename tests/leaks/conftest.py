@@ -10,8 +10,9 @@ from copy import copy
 from functools import cache
 
 import pytest
+from boto3 import Session
 from botocore.client import BaseClient
-from botocore.session import Session, get_session
+from botocore.session import get_session
 from moto import mock_aws
 
 import driftwarden.remediation.revert
@@ -33,7 +34,7 @@ def session() -> Session:
     shared_session = get_session()
     shared_session.set_credentials("testing", "testing")
     shared_session.set_config_variable("region", REGION)
-    return shared_session
+    return Session(botocore_session=shared_session)
 
 
 @pytest.fixture
