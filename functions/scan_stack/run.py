@@ -330,7 +330,7 @@ class ScanRunner:
                 is_partial=self._is_partial,
             )
         except PublishError as error:
-            logger.warning("%s", error)
+            logger.warning("Could not acquire the scan lease: %s", error)
             return None
 
     def _release_lease(self, lease: LeaseAcquired | None, notices: Sequence[Notice]) -> None:

@@ -4,7 +4,7 @@ import json
 from typing import Annotated, Final, Literal
 
 from driftwarden.core.model import SeverityLevel
-from infra.config.fields import StringFormat
+from driftwarden.core.settings import StringFormat
 from infra.config.validators import SECONDS_PER_UNIT
 
 _EVERY_SCAN: Final = "every-scan"

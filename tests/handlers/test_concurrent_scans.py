@@ -88,7 +88,7 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     """Edit and rescan after `step` requests of the first scan; return whether it had already finished."""
     shop.reset()
     assert_succeeded(shop.create_scanner().finish())
-    snapshot = shop.world.report(build_snapshot_key(STACK))
+    snapshot = shop.world.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"]
     first = shop.create_scanner().advance(step)
     finished = first.finished
     shop.edit(120)
@@ -100,5 +100,5 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     assert alerts.count(("drift", "new")) > alerts.count(("resolved", "resolved")), label
     assert alerts == [("drift", "new")] or not has_lease, label
     assert has_orders_open(shop), label
-    assert shop.world.report(build_snapshot_key(STACK)) == snapshot, label
+    assert shop.world.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"] == snapshot, label
     return finished

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import json
-import time
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from types import SimpleNamespace
 from typing import Any
 
@@ -273,10 +272,32 @@ class TestDigest:
         assert self.receive_digests(fleet) == {}
         self.edit(fleet, "30", "Shop1")
         self.edit(fleet, "90", "Shop2")
-        fleet.started = datetime.now(UTC) - timedelta(seconds=1)
-        time.sleep(1.1)  # Timestamps have one-second resolution.
         fleet.run()
         assert self.receive_digests(fleet) == {"shop": {"Shop1": {"over": 1}, "Shop2": {"changed": 1}}}
+
+    def test_end_in_a_failed_digest_is_sent_by_the_next_run(
+        self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        fleet.run()
+        fleet.world.alerts()
+        self.edit(fleet, "30", "Shop1")
+        with monkeypatch.context() as patched:
+            patched.setenv("ALERTS_TOPIC_ARN", f"{fleet.world.topic}-missing")
+            with pytest.raises(PublishError):
+                fleet.run()
+        fleet.run()
+        assert self.receive_digests(fleet) == {"shop": {"Shop1": {"over": 1}}}
+
+    def test_corrupt_objects_are_reported_and_kept(self, fleet: FleetHarness) -> None:
+        world = fleet.world
+        for key in (
+            f"fleets/{fleet.table['name']}/inventory.json",
+            f"findings/{ACCOUNTS[0]}/us-east-1/Web.json",
+        ):
+            world.s3.put_object(Bucket="reports", Key=key, Body=b"{")
+        fleet.run()
+        assert sum("is corrupt" in alert["Message"] for alert in world.alerts()) == 2
+        assert [world.body(key) for key in world.stored() if "/corrupt/" in key] == ["{", "{"]
 
     def test_omits_inaccessible_account(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         fleet.deploy(ACCOUNTS[1], "Far")

@@ -13,6 +13,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from scan_stack.partial import MAX_POSTPONEMENTS
@@ -251,7 +252,11 @@ def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
 
 class TestConcurrentScans:
     def test_held_lease_postpones_partial_scan(self, shop: ShopStack) -> None:
-        lease = {"scanId": "other", "startedAt": "2026-03-01T00:00:00Z", "expiresAt": "2100-01-01T00:00:00Z"}
+        lease = {
+            "scanId": "other",
+            "startedAt": "2026-03-01T00:00:00Z",
+            "expiresAt": format_timestamp(datetime.now(UTC) + timedelta(minutes=15)),
+        }
         shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan("Orders")["postponed"] == 1
         response = shop.scan()
@@ -262,7 +267,7 @@ class TestConcurrentScans:
         lease = {
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
-            "expiresAt": "2100-01-01T00:00:00Z",
+            "expiresAt": format_timestamp(datetime.now(UTC) + timedelta(minutes=15)),
             "partial": True,
         }
         shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))

@@ -15,6 +15,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.model import ReadFailure
+from driftwarden.scan.snapshots.document import StackSnapshot
 from tests.handlers.test_shards import route_invokes_to_handler
 
 SNAPSHOT_KEY = "memory/123456789012/us-east-1/Shop.json"
@@ -250,7 +251,9 @@ def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: 
     snapshot = shop.load_snapshot()
     snapshot["resources"]["Worker"]["toolVersion"] = "0.0.1"
     snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
-    world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=json.dumps(snapshot))
+    world.s3.put_object(
+        Bucket="reports", Key=SNAPSHOT_KEY, Body=StackSnapshot.model_validate(snapshot).to_json_bytes()
+    )
     assert [list(get_changes(shop.scan())) for _ in range(2)] == [["Worker.CodeSha256"]] * 2
 
 
@@ -386,5 +389,6 @@ class TestSecrets:
         for _ in range(2):
             shop.scan()
             digests.append(shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"])
-            world.s3.delete_object(Bucket="reports", Key=SNAPSHOT_KEY)
+            for key in (SNAPSHOT_KEY, f"{SNAPSHOT_KEY}.backup"):
+                world.s3.delete_object(Bucket="reports", Key=key)
         assert digests[0] != digests[1]

@@ -200,7 +200,8 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
         for name in ("A", "B", "C")
         for region in ("us-east-1", "eu-west-1")
     )
-    config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{stacks}')
+    reminders = 'reminders = { high = "2h" }'
+    config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{reminders}\n{stacks}')
     assembly = synthesize(config, tmp_path / "out")
     alarms = assembly.find_resources("AWS::CloudWatch::Alarm")
     assert sorted(a["MetricName"] for a in alarms.values()) == [
@@ -210,6 +211,7 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
     ]
     functions = assembly.find_resources("AWS::Lambda::Function").values()
     assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
+    assert {f["Environment"]["Variables"]["REMINDER_SECONDS"] for f in functions} == {'{"high": 7200}'}
 
 
 def test_dead_letter_alarm_exists_and_all_alarms_notify(

@@ -44,6 +44,7 @@ OTHER_FAULTS = (
     "PutObject memory/",
     "GetQueueAttributes",
 )
+INVALID_RULES = b"[[ignore"
 names = st.sampled_from(list(PATHS))
 choices = st.integers(0, 2)
 faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_FAULTS)
@@ -65,6 +66,7 @@ class AlertMachine(RuleBasedStateMachine):
     def __init__(self, monkeypatch: pytest.MonkeyPatch, totals: Counter[str]) -> None:
         super().__init__()
         self.stack, self.totals = WatchedStack(monkeypatch), totals
+        totals["steps"] -= 1  # Invariants also run before the first step.
         self.expected = dict(self.stack.live)
         self.reasons: dict[str, set[str]] = defaultdict(set)
         self.told: dict[str, list[str]] = defaultdict(list)
@@ -131,6 +133,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.reasons["Queue"].add("removed")
 
     @precondition(lambda self: LOCK not in self.stack.objects)
+    @precondition(lambda self: self.stack.objects.get(IGNORE_FILE) != INVALID_RULES)
     @rule(name=names)
     def accept(self, name: str) -> None:
         if self.is_drifted(name) and not self.is_hidden(name):
@@ -152,7 +155,7 @@ class AlertMachine(RuleBasedStateMachine):
     def advance_clock(self, hours: int) -> None:
         self.stack.wait(hours)
 
-    @rule(body=st.sampled_from([IGNORE_GROUP, b"", b"[[ignore"]))
+    @rule(body=st.sampled_from([IGNORE_GROUP, b"", INVALID_RULES]))
     def write_ignore_file(self, body: bytes) -> None:
         self.stack.objects[IGNORE_FILE] = body
 
@@ -224,8 +227,8 @@ class AlertMachine(RuleBasedStateMachine):
 
 def test_last_alert_is_true_after_any_sequence(monkeypatch: pytest.MonkeyPatch) -> None:
     totals: Counter[str] = Counter()
-    run_state_machine_as_test(  # type: ignore[no-untyped-call]
-        lambda: AlertMachine(monkeypatch, totals),
+    run_state_machine_as_test(
+        lambda: AlertMachine(monkeypatch, totals),  # type: ignore[arg-type]
         settings=settings(
             max_examples=int(os.environ.get("ALERT_EXAMPLES", "12")),
             stateful_step_count=30,

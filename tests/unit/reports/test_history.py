@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
@@ -132,6 +133,22 @@ class TestResolution:
             make_drifted("Other"), make_drifted(path="DelaySeconds", cause=NotComparedCause.REFUSED)
         )
         assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+
+    @pytest.mark.parametrize(
+        "successor",
+        [
+            make_drifted(path="RedrivePolicy"),
+            Finding(logical_id="Queue", resource_type="AWS::SQS::Queue", outcome=Outcome.DELETED),
+        ],
+    )
+    def test_larger_change_resolves_nothing(self, timeline: ScanTimeline, successor: Finding) -> None:
+        timeline.scan(make_drifted(path="RedrivePolicy.maxReceiveCount"))
+        assert not timeline.scan(successor).over
+
+    def test_failed_listing_affects_only_its_children(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_drifted(path="Policy"))
+        changes = timeline.scan(replace(make_unread(), uncompared_paths=(("Policy",),)))
+        assert [finding.path for finding in changes.over] == ["VisibilityTimeout"]
 
     def test_masked_path_is_unknown(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())

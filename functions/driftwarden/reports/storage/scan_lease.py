@@ -103,7 +103,7 @@ def acquire_lease(
         if etag := put_if_unchanged(bucket, key, body, stored.etag):
             return LeaseAcquired(etag=etag, notices=holder.notices)
     raise PublishError(
-        f"Could not acquire the scan lease s3://{bucket.name}/{key}. "
+        f"Every write to s3://{bucket.name}/{key} conflicted. "
         "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
     )
 
