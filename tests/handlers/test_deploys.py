@@ -113,6 +113,15 @@ def test_undeclared_edit_between_scans_stays_open_until(ending: str, world: Any,
     assert bool(world.sqs.list_queue_tags(QueueUrl=queue.url).get("Tags")) == (ending != "revert")
 
 
+def test_removed_value_stays_open_when_the_next_capture_lacks_it(queue: ShopStack) -> None:
+    for side in ("properties", "observedProperties"):
+        queue.rows["Orders"][side]["ContentBasedDeduplication"] = True
+    queue.write_state()
+    before = get_changes(queue.scan())
+    deploy(queue)
+    assert get_changes(queue.scan()) == before == {"Orders.ContentBasedDeduplication": (True, None)}
+
+
 def test_value_derived_from_a_deployed_one_is_quiet(queue: ShopStack) -> None:
     edit(queue, KmsMasterKeyId="alias/orders", KmsDataKeyReusePeriodSeconds=600)
     deploy(queue, KmsMasterKeyId="alias/orders")

@@ -153,7 +153,13 @@ class DeploymentChange:
         if self._new.observed is None:
             return []
         if self._old.observed is not None:
-            return list(_iter_differences(self._old.observed, self._new.observed, ()))
+            # A declared value that was removed would otherwise look like one that cdkd does not capture.
+            removed = [
+                path
+                for path in self._snapshot.changed_paths
+                if self._is_declared(path) and get_value(self._record.baseline, path) is ABSENT
+            ]
+            return [*_iter_differences(self._old.observed, self._new.observed, ()), *removed]
         # This is the first capture, so only what a scan has seen is known.
         values = self._snapshot.values
         return [
