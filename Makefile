@@ -1,4 +1,4 @@
-# Everything is installed beside the code (.venv, .emulator, .tools): a machine needs Python 3.11 or later and make, no more.
+# Requires Python 3.11 or later and make. Everything else is installed into .venv, .emulator and .tools.
 
 SHELL := /bin/sh
 .DELETE_ON_ERROR:
@@ -12,7 +12,7 @@ PY := .venv/bin/python
 PIP_INSTALL := -m pip install --disable-pip-version-check --quiet --no-compile
 LOCK := $(CURDIR)/.venv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-emit-index-url --no-annotate --no-header
-# Twice the cores of a small machine: what runs on the emulator comes first, and waits more than it works.
+# More workers than a small machine has cores, because the emulator tests mostly wait.
 JOBS ?= 4
 PYTEST := $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder
 CONFIG ?= infra/watched-stacks.toml
@@ -24,30 +24,30 @@ CDK := cd infra && ../.tools/cdk --context config=$(abspath $(CDK_CONFIG)) --con
 EVENT ?= events/scan-stack.json
 ARGS ?=
 
-# Each process of a test run would compile all that it imports, where the environment forbids to keep byte code.
+# Always cache byte code. Otherwise every test process compiles all of its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-# Of ARGS: the tests that are named, and those that need more than Python.
-AREA = $(filter tests/%,$(ARGS))
-DEMANDING = $(if $(AREA),$(filter tests/e2e% tests/faults% tests/infra%,$(AREA)),all)
+# The test paths in ARGS, and those of them that need the emulator or the CDK.
+TEST_PATHS = $(filter tests/%,$(ARGS))
+NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra%,$(TEST_PATHS)),all)
 
 .PHONY: help setup demo test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas lock clean
 
 help:
-	@echo 'make demo      watch it work: an AWS emulator, drift behind the state, alert, report (one to two minutes)'
-	@echo 'make test      all tests, the end-to-end test on the emulator included'
-	@echo '               ARGS="tests/unit/state -k lock" for some of them, which then start at once'
-	@echo 'make check     before a commit: lint and types of what changed, and the tests of its rooms'
-	@echo 'make lint      ruff, mypy --strict, freshness of generated files'
-	@echo 'make dist      the package: wheel and source distribution in dist/, checked in a fresh environment'
-	@echo 'make bench     benchmarks'
-	@echo 'make synth     CloudFormation template of infra/ into infra/cdk.out'
+	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
+	@echo 'make test      run all tests, including the end-to-end tests on the emulator'
+	@echo '               ARGS="tests/unit/state -k lock" runs a selection'
+	@echo 'make check     run lint, type checks and the related tests for changed files'
+	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
+	@echo 'make dist      build the wheel and source distribution in dist/, and check them in fresh environments'
+	@echo 'make bench     run the benchmarks'
+	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
 	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
 	@echo 'make deploy    deploy infra/watched-stacks.toml (or CONFIG=FILE) and delete scanner stacks that are no longer needed'
 	@echo 'make destroy   delete the deployment; reports are retained'
 	@echo 'make emulator  start a local AWS emulator with sample stacks; make emulator-drift edits them'
-	@echo 'make invoke    run the scanner here: EVENT=events/scan-stack.json, with REPORTS_BUCKET and the others set'
-	@echo 'make schemas   generate again: the distilled CloudFormation schemas and ARN formats, the page of resource types, the JSON Schemas of reports, events and the approval gate'
+	@echo 'make invoke    run the scanner locally on EVENT=events/scan-stack.json (environment: see .ci/invoke.py)'
+	@echo 'make schemas   regenerate the schema data, JSON Schemas and reference pages'
 	@echo 'make lock      resolve the dependencies again (the only step that changes versions)'
 	@echo 'make clean     remove everything that make installed or built'
 
@@ -73,7 +73,7 @@ setup: .venv/.stamp .emulator/.stamp .tools/.stamp .build/.stamp
 	@$(PY) .ci/install_cdk.py .tools
 	@touch $@
 
-# The emulator runs the functions with this machine's Python: its layer is made once, so that tests need no network.
+# The emulator runs the functions with this machine's Python. Build its layer now, so that tests need no network.
 .build/.stamp: .venv/.stamp functions/requirements.txt infra/assets/bundling.py infra/assets/trimming.py \
 		$(shell find functions/driftwarden/resources -name '*.py')
 	@echo 'Bundling the dependencies of the functions for this machine ...'
@@ -83,8 +83,8 @@ setup: .venv/.stamp .emulator/.stamp .tools/.stamp .build/.stamp
 demo: setup
 	@$(PY) tests/e2e/demo.py $(ARGS)
 
-test: $(if $(DEMANDING),setup,.venv/.stamp)
-	@$(if $(findstring .py,$(AREA)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks $(ARGS)
+test: $(if $(NEEDS_FULL_SETUP),setup,.venv/.stamp)
+	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks $(ARGS)
 
 check: .venv/.stamp
 	@$(PY) .ci/check_changes.py $(ARGS)
