@@ -19,13 +19,9 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, sort_by, tag_list
-from driftwarden.resources.spec.iam_actions import (
-    INSTANCE_LAUNCH,
-)
+from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.siblings import (
-    list_or_empty,
-)
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_elements
