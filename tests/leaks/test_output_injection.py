@@ -77,17 +77,17 @@ def plant_hostile(harness: LeakHarness, text: str) -> None:
         {text: f"b{text}", "A": [text], f"k{text}": 1},
         physicalId=f"one{text}",
     )
-    harness.add(f"Gone{text}", "AWS::SNS::Topic", {text: text}, None, physicalId=f"two{text}")
+    harness.add(f"Gone{text}", "AWS::Athena::WorkGroup", {text: text}, None, physicalId=f"two{text}")
     harness.add(
         f"Denied{text}",
-        "AWS::SNS::Topic",
+        "AWS::Athena::WorkGroup",
         {text: text},
         build_client_error(f"Code{text}", f"said {text}"),
         physicalId=f"three{text}",
     )
     harness.add(
         f"Masked{text}",
-        "AWS::SNS::Topic",
+        "AWS::Athena::WorkGroup",
         {text: "***"},
         {text: "x"},
         physicalId=f"four{text}",
@@ -95,14 +95,14 @@ def plant_hostile(harness: LeakHarness, text: str) -> None:
     )
     harness.add(
         f"Lost{text}",
-        "AWS::SNS::Topic",
+        "AWS::Athena::WorkGroup",
         {"A": f"{{{{resolve:secretsmanager:{text}}}}}"},
         {"A": "x"},
         physicalId=f"five{text}",
     )
     harness.add(
         f"Tags{text}",
-        "AWS::SNS::Topic",
+        "AWS::Athena::WorkGroup",
         {"Tags": [{"Key": text, "Value": text}], "L": [text, "a"]},
         {"Tags": [{"Key": f"{text}2", "Value": text}], "L": ["a", f"c{text}"]},
         physicalId=f"six{text}",
@@ -206,7 +206,7 @@ def test_generated_text_is_escaped(harness: LeakHarness, text: str) -> None:
 
 
 def test_ignore_rule_text_is_escaped(harness: LeakHarness, tmp_path: Path) -> None:
-    harness.add("A", "AWS::SNS::Topic", {"A": "a"}, {"A": "b"})
+    harness.add("A", "AWS::Athena::WorkGroup", {"A": "a"}, {"A": "b"})
     harness.save()
     text = CLICKABLE + HOSTILE["line"] + HOSTILE["bidi"]
     rules = tmp_path / "rules.toml"
