@@ -7,6 +7,9 @@ from dataclasses import dataclass, field
 from enum import Enum, StrEnum
 from typing import Any, Final, Literal, TypeAlias
 
+from driftwarden.core.severity import Severity as Severity  # noqa: PLC0414 - part of the model
+from driftwarden.core.severity import SeverityLevel as SeverityLevel  # noqa: PLC0414
+
 Path: TypeAlias = tuple[str | int, ...]
 """A property path, as map keys and list indexes."""
 
@@ -242,49 +245,6 @@ class ReadFailure:
 
 
 ReadResult: TypeAlias = LiveResource | DeletedResource | UnsupportedResource | ReadFailure
-
-
-class SeverityLevel(StrEnum):
-    """The severity of a finding.
-
-    Attributes:
-        CRITICAL: Public access or full control is granted.
-        HIGH: A protection is disabled or access is broader.
-        MEDIUM: Behaviour, availability or auditing is affected.
-        LOW: The change is cosmetic or stricter than the template.
-    """
-
-    CRITICAL = "critical"
-    HIGH = "high"
-    MEDIUM = "medium"
-    LOW = "low"
-
-    @property
-    def rank(self) -> int:
-        """Sort order; 0 is the most severe."""
-        return _LEVELS.index(self)
-
-    def is_at_least(self, other: SeverityLevel) -> bool:
-        """Return whether this level is at least as severe as `other`."""
-        return self.rank <= other.rank
-
-
-_LEVELS: Final = tuple(SeverityLevel)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Severity:
-    """A severity level and the rule that assigned it.
-
-    `controls` are Security Hub and CIS control ids. `reason` never contains a property value.
-    """
-
-    level: SeverityLevel
-    reason: str
-    rule: str
-    controls: tuple[str, ...] = ()
-    built_in_level: SeverityLevel | None = None
-    """The level before a user's rule overrode it."""
 
 
 class ChangeKind(StrEnum):
