@@ -124,6 +124,9 @@ DIRECTORY_BUCKET = ResourceType(
             convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_lifecycle(response)),
         ),
         "LifecycleConfiguration.Rules": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "LifecycleConfiguration.Rules.*.Filter": Prop(
+            successor=lambda conditions: conditions or {}, evidence="LifecycleRule reference"
+        ),
         "LocationName": Prop(read=_parse_location),
         "MetricsConfigurations": Prop(
             map_items(rules.metrics),
