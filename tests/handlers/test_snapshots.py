@@ -25,7 +25,12 @@ LONG_AGO = 1_738_310_000_000
 CANARY = "correct-horse/battery+staple"
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
 TYPE = "AWS::Lambda::Function"
-NOT_EMULATED = ("GetFunctionRecursionConfig", "GetRuntimeManagementConfig", "GetFunctionCodeSigningConfig")
+NOT_EMULATED = (
+    "GetFunctionRecursionConfig",
+    "GetRuntimeManagementConfig",
+    "GetFunctionCodeSigningConfig",
+    "ListFunctionUrlConfigs",
+)
 
 
 def _zip_code(text: str) -> bytes:
@@ -240,7 +245,15 @@ def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack)
     shop.write_state()
     shop.scan()
     queue = f"arn:aws:sqs:us-east-1:{ACCOUNT}:of-another-stack"
-    boto3.client("sns").subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue)
+    request: Any = {"TopicArn": topic, "Protocol": "sqs", "Endpoint": queue}
+    subscription = boto3.client("sns").subscribe(**request)["SubscriptionArn"]
+    assert [*get_changes(shop.scan())] == [f"News.Subscriptions.{subscription.rpartition(':')[2]}"]
+
+    row = {"physicalId": subscription, "resourceType": "AWS::SNS::Subscription", "properties": request}
+    other = {"version": 8, "stackName": "Other", "region": "us-east-1", "resources": {"Reader": row}}
+    boto3.client("s3").put_object(
+        Bucket=f"cdkd-state-{ACCOUNT}", Key=STATE_KEY.replace("Shop", "Other"), Body=json.dumps(other)
+    )
     assert get_changes(shop.scan()) == {}
 
 

@@ -124,12 +124,15 @@ def put_logging(bucket: BucketFixture, prefix: str) -> None:
         "Effect": "Allow",
         "Principal": {"Service": "logging.s3.amazonaws.com"},
         "Action": "s3:PutObject",
-        "Resource": f"arn:aws:s3:::{BUCKET}/*",
+        "Resource": "arn:aws:s3:::access-logs/*",
     }
-    put_policy(bucket, delivery)
+    bucket.s3.create_bucket(Bucket="access-logs")
+    bucket.s3.put_bucket_policy(
+        Bucket="access-logs", Policy=json.dumps({"Version": "2012-10-17", "Statement": [delivery]})
+    )
     bucket.s3.put_bucket_logging(
         Bucket=BUCKET,
-        BucketLoggingStatus={"LoggingEnabled": {"TargetBucket": BUCKET, "TargetPrefix": prefix}},
+        BucketLoggingStatus={"LoggingEnabled": {"TargetBucket": "access-logs", "TargetPrefix": prefix}},
     )
 
 

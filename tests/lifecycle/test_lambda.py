@@ -55,6 +55,7 @@ def lambda_client(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Any:
         {
             "GetFunctionRecursionConfig": lambda _: {"RecursiveLoop": "Terminate"},
             "GetRuntimeManagementConfig": lambda _: {"UpdateRuntimeOn": "Auto"},
+            "ListFunctionUrlConfigs": lambda _: {"FunctionUrlConfigs": []},
         },
     )
     client = boto3.client("lambda", region_name=REGION)

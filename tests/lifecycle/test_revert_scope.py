@@ -33,6 +33,7 @@ def stub_missing_operations(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -
         {
             "GetFunctionRecursionConfig": lambda _: {"RecursiveLoop": "Terminate"},
             "GetRuntimeManagementConfig": lambda _: {"UpdateRuntimeOn": "Auto"},
+            "ListFunctionUrlConfigs": lambda _: {"FunctionUrlConfigs": []},
         },
     )
 
