@@ -252,7 +252,7 @@ def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack)
     row = {"physicalId": subscription, "resourceType": "AWS::SNS::Subscription", "properties": request}
     other = {"version": 8, "stackName": "Other", "region": "us-east-1", "resources": {"Reader": row}}
     boto3.client("s3").put_object(
-        Bucket=f"cdkd-state-{ACCOUNT}", Key=STATE_KEY.replace("Shop", "Other"), Body=json.dumps(other)
+        Bucket="state", Key=STATE_KEY.replace("Shop", "Other"), Body=json.dumps(other)
     )
     assert get_changes(shop.scan()) == {}
 
