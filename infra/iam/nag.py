@@ -11,8 +11,8 @@ from constructs import IConstruct
 
 def suppress_findings(construct: IConstruct, reason: str, *findings: str) -> None:
     """Suppress cdk-nag findings, such as `AwsSolutions-S1`, on a construct and its children."""
-    for finding in findings:
-        Validations.of(construct).acknowledge(Acknowledgment(id=finding, reason=reason))
+    if findings:
+        Validations.of(construct).acknowledge(*(Acknowledgment(id=name, reason=reason) for name in findings))
 
 
 def suppress_all_resources(role: IConstruct, reasons: Mapping[str, str]) -> None:

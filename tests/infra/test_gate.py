@@ -14,7 +14,8 @@ from policy_sentry.querying.all import get_all_actions
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import RunStatus
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_removal_actions, list_write_actions
+from driftwarden.remediation.write_permissions import is_read_action
 from infra.approval.definitions import (
     INVALID_REQUEST_ERRORS,
     NON_RETRYABLE_ERRORS,
@@ -29,7 +30,13 @@ from infra.config.models import load_config
 from infra.shared.asl import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment
 from tests.infra.conftest import SynthesizedApp, synthesize
-from tests.infra.test_permissions import UNLISTED_ACTIONS, collect_actions, get_access_level, to_list
+from tests.infra.test_permissions import (
+    UNLISTED_ACTIONS,
+    collect_actions,
+    get_access_level,
+    is_handler_read,
+    to_list,
+)
 
 ROLES = ("GatePlanner", "GateRequester", "GateRecorder", "GateExecutor")
 SHOP_TYPES = (
@@ -84,10 +91,11 @@ def is_own(resource: Any) -> bool:
 
 class TestRoles:
     @pytest.mark.parametrize("role", ROLES)
-    def test_actions_exist_and_have_no_wildcards(self, example: SynthesizedApp, role: str) -> None:
+    def test_actions_exist_and_only_listings_have_wildcards(self, example: SynthesizedApp, role: str) -> None:
         known = {action.lower() for action in get_all_actions()}
         granted = collect_actions(example.get_allow_statements(role))
         assert granted
+        granted = {action for action in granted if not is_handler_read(action)}
         assert not [action for action in granted if "*" in action]
         assert not [action for action in granted - UNLISTED_ACTIONS if action.lower() not in known]
 
@@ -109,7 +117,7 @@ class TestRoles:
             "xray:PutTelemetryRecords",
             "xray:PutTraceSegments",
         }
-        expected = {*list_write_actions(SHOP_TYPES), *CLOUD_CONTROL_WRITES}
+        expected = {*list_write_actions(SHOP_TYPES), *list_removal_actions(SHOP_TYPES), *CLOUD_CONTROL_WRITES}
         assert {a for a in allowed if get_access_level(a) not in ("Read", "List")} <= expected
         assert set(expected) <= collect_actions(unscoped)
 
@@ -137,7 +145,9 @@ class TestRoles:
         (trust,) = role["AssumeRolePolicyDocument"]["Statement"]
         assert trust["Principal"]["AWS"]["Fn::GetAtt"][0].startswith("GateExecutorRole")
         writer, executor = (example.get_deny_statements(name) for name in ("GateWriter", "GateExecutor"))
-        assert sorted(writer, key=get_sid) == sorted(executor, key=get_sid)
+        # The executor may decrypt the parameters in `secrets`; the revert role may decrypt none.
+        differing = {get_sid(s) for s in (*writer, *executor) if s not in writer or s not in executor}
+        assert differing <= {"DenySecureStrings"}
 
     def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:
         regions = ("eu-central-1", "eu-west-1", "ap-south-1")
@@ -167,6 +177,7 @@ class TestRoles:
         )
         assert pass_role["Resource"] == "arn:aws:iam::111122223333:role/shop-worker"
         assert set(to_list(pass_role["Condition"]["StringEquals"]["iam:PassedToService"])) == {
+            "ec2.amazonaws.com",
             "lambda.amazonaws.com",
             "s3.amazonaws.com",
         }
@@ -192,7 +203,9 @@ class TestRoles:
         assert given in pass_role["Resource"]
         assert "role/shop-worker" in json.dumps(pass_role["Resource"])
         assert len(pass_role["Resource"]) == 2
-        assert pass_role["Condition"] == {"StringEquals": {"iam:PassedToService": ["lambda.amazonaws.com"]}}
+        assert pass_role["Condition"] == {
+            "StringEquals": {"iam:PassedToService": ["ec2.amazonaws.com", "lambda.amazonaws.com"]}
+        }
 
     def test_state_file_scopes_writes_to_resources(
         self, write_config: Callable[[str], Path], tmp_path: Path
@@ -227,9 +240,10 @@ class TestRoles:
         assert ":orders" in resources["sqs:SetQueueAttributes"]
         assert ":function:shop-worker" in resources["lambda:UpdateFunctionConfiguration"]
         assert ":role/shop/shop-jobs" in resources["iam:UpdateAssumeRolePolicy"]
-        assert not [
-            action for action, resource in resources.items() if resource == '"*"' and "cloudf" not in action
-        ]
+        unscoped = {
+            action for action, arns in resources.items() if arns == '"*"' and not is_read_action(action)
+        }
+        assert unscoped <= {*CLOUD_CONTROL_WRITES, *list_removal_actions(["AWS::Lambda::Function"])}
 
     @pytest.mark.parametrize(
         ("kind", "exempt"),
@@ -248,7 +262,9 @@ class TestRoles:
     def test_executor_is_denied_own_resources(
         self, example: SynthesizedApp, kind: str, exempt: list[str]
     ) -> None:
-        denied = [s for s in example.get_deny_statements("GateExecutor") if kind in json.dumps(s["Resource"])]
+        denied = [
+            s for s in example.get_deny_statements("GateExecutor") if kind in json.dumps(s.get("Resource"))
+        ]
         blanket_denies = [s for s in denied if to_list(s.get("Action", [])) == ["*"] or "NotAction" in s]
         assert blanket_denies
         assert to_list(blanket_denies[-1].get("NotAction", [])) == exempt
@@ -257,9 +273,8 @@ class TestRoles:
         (denied,) = (
             s for s in example.get_deny_statements("GateExecutor") if s.get("Action") == "s3:PutObject"
         )
-        for kind in ("plans", "approvals", "decisions", "outcomes", "verifications", "reports", "latest"):
-            assert f"/{kind}/*" in json.dumps(denied["Resource"])
-        assert "/results/*" not in json.dumps(denied["Resource"])
+        exempt = {arn["Fn::Join"][1][-1] for arn in denied["NotResource"]}
+        assert exempt == {"/results/*", ":s3:::*/lock.json"}
 
     def test_every_role_has_permissions_boundary(
         self, write_config: Callable[[str], Path], tmp_path: Path

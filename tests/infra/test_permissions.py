@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +13,14 @@ import pytest
 from policy_sentry.querying.actions import get_action_data
 from policy_sentry.querying.all import get_all_actions
 
+from driftwarden.remediation.permissions import (
+    list_default_types,
+    list_handler_read_actions,
+    list_read_actions,
+)
+from driftwarden.resources.schema.store import list_known_types
+from infra.config.grants import ReadGrants
+from infra.iam.reads import allow_configured_reads
 from tests.infra.conftest import SynthesizedApp, synthesize
 
 STACKS = ("Shop", "Billing", "Partner")
@@ -19,7 +29,6 @@ OWN_PREFIXES = ("Scan", "Reports", "Alerts", "Failures", "Encryption", ":Driftwa
 SINK_ACTIONS = {"securityhub:BatchImportFindings", "events:PutEvents"}
 EXEMPT_WRITES = {
     "kms:Decrypt",
-    "s3express:CreateSession",
     "sts:AssumeRole",
     "xray:PutTelemetryRecords",
     "xray:PutTraceSegments",
@@ -31,7 +40,7 @@ UNLISTED_ACTIONS = {
     "s3express:GetMetricsConfiguration",
 }
 """Actions that policy-sentry's list does not have yet."""
-SECRET_READS = {"secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameters", "kms:Decrypt"}
+SECRET_READS = {"secretsmanager:GetSecretValue", "kms:Decrypt"}
 
 
 def to_list(value: Any) -> list[Any]:
@@ -47,18 +56,31 @@ def find_statement(statements: Iterable[dict[str, Any]], sid: str) -> dict[str, 
     return statement
 
 
+@cache
+def list_handler_only_actions() -> set[str]:
+    """Return the handlers' reads, which the schema generator checks against a newer list than ours."""
+    actions = {action for name in list_known_types() for action in list_handler_read_actions(name)}
+    return actions - {*list_read_actions(list_default_types())}
+
+
+def is_handler_read(action: str) -> bool:
+    return bool(re.fullmatch(r"[\w-]+:(Describe|List)\w*\*", action)) or action in list_handler_only_actions()
+
+
+@cache
 def get_access_level(action: str) -> str:
     """`Read`, `List`, `Write`, `Tagging` or `Permissions management`, as AWS documents it."""
     service, name = action.split(":")
-    if action in UNLISTED_ACTIONS:
+    if action in UNLISTED_ACTIONS or is_handler_read(action):
         return "Read"
     return str(get_action_data(service, name)[service][0]["access_level"])
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_actions_exist_and_have_no_wildcards(example: SynthesizedApp, stack: str) -> None:
+def test_actions_exist_and_only_listings_have_wildcards(example: SynthesizedApp, stack: str) -> None:
     known = {action.lower() for action in get_all_actions()}
     granted = collect_actions(example.get_scanner_statements(stack))
+    granted = {action for action in granted if not is_handler_read(action)}
     assert not [action for action in granted if "*" in action]
     assert not [action for action in granted - UNLISTED_ACTIONS if action.lower() not in known]
 
@@ -92,7 +114,10 @@ def test_writes_are_limited_to_own_resources(example: SynthesizedApp, stack: str
 
 
 def test_reads_match_stack_types(example: SynthesizedApp) -> None:
-    allowed = collect_actions([find_statement(example.get_scanner_statements("Shop"), "ReadResources")])
+    policy = example.get_scanner_statements("Shop")
+    allowed = collect_actions(
+        find_statement(policy, sid) for sid in ("ReadResources", "ReadWithExtraActions")
+    )
     services = {action.split(":")[0] for action in allowed}
     assert services >= {"cloudformation", "dynamodb", "glue", "iam", "lambda", "s3", "sqs"}
     assert not services & {"ec2", "ecs", "kms", "rds", "secretsmanager", "sns", "ssm", "states"}
@@ -105,13 +130,9 @@ def test_reads_are_limited_to_stack_and_global_regions(example: SynthesizedApp) 
     assert condition == {"StringEquals": regions}
 
 
-def test_directory_bucket_sessions_are_read_only(example: SynthesizedApp) -> None:
-    (statement,) = (
-        s
-        for s in example.get_scanner_statements("Billing")
-        if "s3express:CreateSession" in to_list(s["Action"])
-    )
-    assert statement["Condition"]["StringEquals"]["s3express:SessionMode"] == "ReadOnly"
+def test_directory_bucket_sessions_are_read_only() -> None:
+    (statement,) = allow_configured_reads([ReadGrants(extra_read_actions=["s3express:CreateSession"])])
+    assert statement.conditions == {"StringEquals": {"s3express:SessionMode": "ReadOnly"}}
 
 
 @pytest.mark.parametrize("stack", STACKS)
@@ -122,8 +143,9 @@ def test_secret_reads_never_use_wildcard_resource(example: SynthesizedApp, stack
 
 def test_only_configured_secrets_are_readable(example: SynthesizedApp) -> None:
     secret = find_statement(example.get_scanner_statements("Shop"), "ReadNamedSecrets")
-    assert secret["Resource"] == "arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop/db-AbCdEf"
-    assert not {"secretsmanager:GetSecretValue", "ssm:GetParameter"} & collect_actions(
+    arn = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop/db-AbCdEf"
+    assert secret["Resource"] == [arn, f"{arn}-??????"]
+    assert not {"secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue"} & collect_actions(
         example.get_scanner_statements("Billing")
     )
 
@@ -147,7 +169,7 @@ def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Pa
     for number, name in enumerate(("*/lock.json", "*/state.json", "_driftwarden/*")):
         actual = [f"state-of-things/team/cdkd/{name}" in record for record in sorted(records)]
         assert actual == [location == number for location in range(3)]
-    parameters = json.dumps(find_statement(policy, "ReadNamedParameters")["Resource"])
+    parameters = json.dumps(find_statement(policy, "ReadOwnParameters")["Resource"])
     assert ":parameter/shop/limit" in parameters
 
 

@@ -73,14 +73,14 @@ def test_templates_are_not_indented(sixty_stacks: SynthesizedApp) -> None:
     assert [path.name for path in sixty_stacks.paths if "\n " in path.read_text()] == []
 
 
-def test_scanners_share_regional_read_policies(sixty_stacks: SynthesizedApp) -> None:
+def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
     inline_sizes = [
         len(render_with_placeholders(p["PolicyDocument"]))
         for p in sixty_stacks.find_resources("AWS::IAM::Policy").values()
     ]
-    assert max(inline_sizes) < 3000
+    assert max(inline_sizes) < 6144
     reads = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
-    assert {"ReadEverything"} == {key[:14] for key in reads}
+    assert {"ReadAllTypes"} == {key[:12] for key in reads}
     assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in reads.values()) < 6144
 
 

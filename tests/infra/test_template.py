@@ -305,8 +305,10 @@ def test_key_use_requires_via_service_or_snapshot_context(
     for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
         for policy in example.find_resources(kind).values():
             for statement in policy["PolicyDocument"]["Statement"]:
-                if "kms:Decrypt" in json.dumps(statement.get("Action", "")):
-                    condition_keys = statement["Condition"]["StringEquals"].keys()
+                if statement["Effect"] == "Allow" and "kms:Decrypt" in json.dumps(
+                    statement.get("Action", "")
+                ):
+                    condition_keys = {key for keys in statement["Condition"].values() for key in keys}
                     assert "kms:ViaService" in condition_keys or condition_keys == purpose
 
 
