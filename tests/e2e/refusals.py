@@ -14,7 +14,7 @@ REFUSALS: Final[Mapping[str, tuple[str, str]]] = {
     "Reader": ("updateNotSupported", "Path can only be set when the resource is created"),
     "Notices": ("refused", "Subscription"),
     "Exporter": ("unresolvable", "would be written with a mask in it"),
-    "Token": ("notCompared", "names a secret or version that does not exist"),
+    "Token": ("notCompared", "refers to a secret or version that does not exist"),
     "Journal": ("leftAlone", "the template does not declare"),
 }
 """The refusal kind and part of its reason, by logical id."""

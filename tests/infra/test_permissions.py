@@ -38,6 +38,7 @@ UNLISTED_ACTIONS = {
     "lambda:GetMicrovmImage",
     "s3express:GetInventoryConfiguration",
     "s3express:GetMetricsConfiguration",
+    "s3files:ListMountTargets",
 }
 """Actions that policy-sentry's list does not have yet."""
 SECRET_READS = {"secretsmanager:GetSecretValue", "kms:Decrypt"}

@@ -84,6 +84,7 @@ def test_finding_names_missing_permission(function: StubResponses, observed: boo
     )
     assert "Environment.Variables" in finding.reason
     assert "kms:Decrypt" in finding.reason
+    assert "`secret_kms_key_arns = [" in finding.reason
 
 
 @pytest.mark.parametrize("observed", [True, False])

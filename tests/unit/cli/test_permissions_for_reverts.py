@@ -54,5 +54,5 @@ def test_warns_about_cloud_control_update_handler(run: CliRunner) -> None:
     put_state("Shop", {"Acl": {**UNKNOWN_RESOURCE, "resourceType": "AWS::WAFv2::WebACL"}})
     result = run("permissions", "Shop", "--revert")
     assert "cloudformation:UpdateResource" in _parse_statements(result)["RevertWatchedResources"]
-    assert "AWS::WAFv2::WebACL is updated by Cloud Control" in result.err
+    assert "wafv2:UpdateWebACL" in result.err
     assert "updated by Cloud Control" not in run("permissions", "Shop").err

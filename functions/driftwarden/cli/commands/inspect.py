@@ -143,7 +143,7 @@ def print_permissions(
         if not list_handler_read_actions(name):
             session.out.warn(
                 f"{name} is handled by Cloud Control, whose handler calls the service with your credentials: "
-                "add the read actions of that service"
+                f"add the {'read and update' if revert else 'read'} actions of that service"
             )
     _print_permission_notes(session, states)
     if optional := sorted(indirect - writes - {PASS_ROLE}):

@@ -16,6 +16,7 @@ from driftwarden.core.model import Change, ChangeKind
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import parse_resource_name
+from driftwarden.resources.spec.partition import get_partition
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
@@ -72,7 +73,7 @@ _IDENTITY_LABELS: Final = {
     "AWSAccount": ("account", "accountId"),
 }
 _DELETE_VERBS: Final = ("Delete", "Terminate", "Remove", "Schedule")
-GLOBAL_REGION: Final = "us-east-1"
+_GLOBAL_REGIONS: Final = {"aws": "us-east-1", "aws-cn": "cn-north-1", "aws-us-gov": "us-gov-west-1"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,7 +124,9 @@ def _hyphenate_service(resource_type: str) -> str:
 
 def get_event_region(resource_type: str, region: str) -> str:
     """Return the region in which CloudTrail logs a resource type's events."""
-    return GLOBAL_REGION if _get_service(resource_type) in _GLOBAL_SERVICES else region
+    return (
+        _GLOBAL_REGIONS[get_partition(region)] if _get_service(resource_type) in _GLOBAL_SERVICES else region
+    )
 
 
 def _get_service(resource_type: str) -> str:
