@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
-from aws_lambda_powertools.utilities.data_classes import SQSEvent, SQSRecord
+from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
 from driftwarden.core.model import StackId
 from driftwarden.scan.change_events.matching import KnownPrincipals, ResourceWrite, match_writes
