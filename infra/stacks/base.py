@@ -14,6 +14,7 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
+from driftwarden.fleet.deployment import DEPLOYMENT_OUTPUT
 from infra.assets.bundling import DependencyBundler, SourceBundler, create_code_asset
 from infra.config.models import DeploymentDefaults
 from infra.iam.nag import suppress_findings
@@ -44,6 +45,7 @@ class DeploymentStack(cdk.Stack):
         )
         self.node.set_context("@aws-cdk/core:stackResourceLimit", 0)
         apply_tags_and_boundary(self, defaults)
+        cdk.CfnOutput(self, DEPLOYMENT_OUTPUT, value=defaults.deployment)
 
     def import_shared_resources(
         self, common: DeploymentResources, arns: Mapping[str, str]

@@ -48,9 +48,7 @@ class Terminal:
         )
         self.config.write_text(self.config.read_text() + extra_tables)
         output = f"--output={self.emulator.folder / 'cdk.out'}"
-        return self.manage(
-            "deploy", "-c", "target=local", "-c", f"config={self.config}", output, "--method=direct"
-        )
+        return self.manage("deploy", "-c", "target=local", "-c", f"config={self.config}", output)
 
     def list_scheduled(self) -> list[str]:
         client = self.emulator.client("scheduler")

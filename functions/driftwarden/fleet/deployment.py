@@ -19,6 +19,7 @@ from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
 DEFAULT_DEPLOYMENT: Final = "Driftwarden"
+DEPLOYMENT_OUTPUT: Final = "DriftwardenDeployment"
 REPORTS_OUTPUT: Final = "ReportsBucket"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
 
@@ -81,7 +82,8 @@ class CloudFormationStack:
     @property
     def is_standalone(self) -> bool:
         """Whether `make deploy` created it, as opposed to a user's CDK app that embeds the constructs."""
-        return self.description.startswith("Driftwarden:")
+        # A stack whose creation failed has no outputs.
+        return DEPLOYMENT_OUTPUT in self.outputs or self.description.startswith("Driftwarden:")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
