@@ -298,10 +298,14 @@ class UnreturnedProperty:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SnapshotChange:
-    """A property outside the baseline that changed after the snapshot at `since` (ISO 8601, UTC)."""
+    """A property outside the baseline that changed after the snapshot at `since` (ISO 8601, UTC).
+
+    It is `revertible` if the state recorded the earlier value until a deploy captured the new one.
+    """
 
     path: Path
     since: str
+    revertible: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -309,6 +313,8 @@ class Finding:
     """The scan result for one resource.
 
     Attributes:
+        physical_id: `***` if built from a secret. Empty for a resource that needs no attention.
+        console_url: Link to the AWS console; empty if it would reveal a secret.
         cause: Set if the comparison was incomplete, even for a drifted resource.
         appeared: Undeclared values that were empty after the deploy and that no sibling resource or AWS
             default explains.
@@ -322,6 +328,8 @@ class Finding:
     logical_id: str
     resource_type: str
     outcome: Outcome
+    physical_id: str = field(default="", compare=False)
+    console_url: str = field(default="", compare=False)
     changes: tuple[Change, ...] = ()
     cause: NotComparedCause | None = None
     reason: str = ""

@@ -12,13 +12,13 @@ from pydantic import BaseModel, ValidationError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
-DEFAULT_DEPLOYMENT: Final = "Driftwarden"
 DEPLOYMENT_OUTPUT: Final = "DriftwardenDeployment"
 REPORTS_OUTPUT: Final = "ReportsBucket"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
@@ -135,8 +135,7 @@ class Deployment:
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses this deployment."""
-        option = () if self.main.name == DEFAULT_DEPLOYMENT else ("--deployment", self.main.name)
-        return " ".join(("driftwarden", *arguments, *option))
+        return format_cli_command(self.main.name, *arguments)
 
 
 def find_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Deployment:

@@ -105,6 +105,7 @@ def _build_header(scan: ScanMetadata, ref: StackRef, finished: datetime) -> dict
         "schemaVersion": SCHEMA_VERSION,
         "scanId": scan.scan_id,
         "tool": {"name": "driftwarden", "version": __version__},
+        **({"scanner": scan.scanner} if scan.scanner else {}),
         "account": scan.account,
         "stack": to_json_value(ref.name),
         "region": to_json_value(ref.region),

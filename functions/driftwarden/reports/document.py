@@ -12,6 +12,7 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import (
@@ -42,6 +43,13 @@ class ResourceEntry(JsonModel):
 
     logical_id: str
     type: str
+
+
+class IdentifierEntry(ResourceEntry):
+    """Where to find a resource in AWS. An id built from a secret is masked and has no link."""
+
+    physical_id: str
+    console_url: str = ""
 
 
 class CleanEntry(ResourceEntry):
@@ -118,6 +126,7 @@ class SnapshotPath(JsonModel):
 
     path: str
     since: str
+    revertible: bool = False
 
 
 class SnapshotChangeEntry(ResourceEntry):
@@ -153,6 +162,7 @@ class StackObject(JsonModel):
     appeared: list[UndeclaredEntry] = Field(default=[])
     changed_since_snapshot: list[SnapshotChangeEntry] = Field(default=[])
     ignored: list[IgnoredEntry] = Field(default=[])
+    resources: list[IdentifierEntry] = Field(default=[])
     severities: list[SeverityEntry] = Field(default=[])
     warnings: list[str] = Field(default=[])
 
@@ -162,6 +172,20 @@ class ToolInfo(JsonModel):
 
     name: Literal["driftwarden"]
     version: str
+
+
+class ScannerInfo(JsonModel):
+    """What a command needs in order to address the deployed scanner and repeat its scan.
+
+    `target` is the stack or fleet name that `driftwarden scan` accepts.
+    """
+
+    deployment: str = DEFAULT_DEPLOYMENT
+    account: str = ""
+    region: str = ""
+    target: str = ""
+    has_gate: bool = False
+    ignores_undeclared: bool = False
 
 
 class StateObject(JsonModel):
@@ -256,6 +280,7 @@ class ScanReport(JsonModel):
     finished_at: str
     exit_status: Literal[0, 1, 2]
     state: StateObject | None = None
+    scanner: ScannerInfo | None = None
     summary: ScanSummary
     report: StackObject | None = None
     reasons: list[NotComparedReason] = Field(default=[])
@@ -315,6 +340,7 @@ class ScanMetadata:
     account: str
     started: datetime
     scanned_resources: tuple[str, ...] = ()
+    scanner: ScannerInfo | None = None
 
 
 def render_schema() -> str:

@@ -24,6 +24,8 @@ def merge_reports(
     """
     first = parts[0]
     fields: dict[str, Any] = {"exit_status": combine_exit_codes(*(part.exit_status for part in parts))}
+    if scan.scanner:
+        fields["scanner"] = scan.scanner
     if first.state:
         fields["state"] = first.state
     if reasons := [reason for part in parts for reason in part.reasons]:

@@ -117,6 +117,7 @@ def _build_optional_groups(report: StackReport) -> dict[str, Any]:
                 **_build_resource_fields(finding),
                 "paths": [
                     {"path": to_json_value(format_path(item.path)), "since": item.since}
+                    | ({"revertible": True} if item.revertible else {})
                     for item in finding.snapshot_changes
                 ],
             }
@@ -133,6 +134,12 @@ def _build_optional_groups(report: StackReport) -> dict[str, Any]:
             }
             for finding in report.findings
             if finding.ignored
+        ],
+        "resources": [
+            {**_build_resource_fields(finding), "physicalId": to_json_value(finding.physical_id)}
+            | ({"consoleUrl": finding.console_url} if finding.console_url else {})
+            for finding in report.findings
+            if finding.physical_id
         ],
         "severities": _list_severities(report),
         "warnings": [to_json_value(warning) for warning in (*report.warnings, *_format_reasons(report))],

@@ -22,6 +22,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.skipped import is_skipped
+from driftwarden.scan.identifiers import add_identifiers
 from driftwarden.scan.jobs import ProgressCallback, scan_resources, select_resources
 from driftwarden.scan.ownership import add_ownership_notes
 from driftwarden.scan.read.context import ReadAccess
@@ -312,7 +313,7 @@ def _build_unreadable_finding(row: UnreadableRow) -> Finding:
 
 
 def _build_report(state: StackState, findings: Iterable[Finding], only: ResourceSelector) -> StackReport:
-    selected = [finding for finding in findings if only.includes(finding.logical_id)]
+    selected = [add_identifiers(finding, state) for finding in findings if only.includes(finding.logical_id)]
     warnings = (PARTIAL_SCAN_WARNING,) if only else ()
     return StackReport(
         ref=state.ref,

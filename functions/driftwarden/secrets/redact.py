@@ -14,6 +14,7 @@ import secrets
 import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
+from urllib.parse import unquote
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Change, Finding, IgnoredChange, Path, SecretText, Severity, StackReport
@@ -177,8 +178,14 @@ class Redactor:
         return dataclasses.replace(severity, reason=self.redact_text(severity.reason))
 
     def _redact_finding(self, finding: Finding) -> Finding:
+        physical_id = self.redact_text(finding.physical_id)
+        has_secret = physical_id != finding.physical_id or self._find_secret_spans(
+            unquote(finding.console_url)
+        )
         return dataclasses.replace(
             finding,
+            physical_id=physical_id,
+            console_url="" if has_secret else finding.console_url,
             changes=tuple(map(self.redact_change, finding.changes)),
             reason=self.redact_text(finding.reason),
             masked=tuple(map(self.redact_path, finding.masked)),

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
-_HOSTS_BY_REGION_PREFIX: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
+from driftwarden.aws.console import build_console_url
 
 
 def build_execution_url(execution_arn: str) -> str:
@@ -18,6 +16,4 @@ def build_state_machine_url(state_machine_arn: str) -> str:
 
 
 def _build_base_url(arn: str) -> str:
-    region = arn.split(":")[3]
-    host = next((host for prefix, host in _HOSTS_BY_REGION_PREFIX.items() if region.startswith(prefix)), None)
-    return f"https://{host or f'{region}.console.aws.amazon.com'}/states/home?region={region}#"
+    return build_console_url(arn.split(":")[3], "states/home#")

@@ -11,7 +11,15 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
 
 from driftwarden.core.formatting.change_summary import format_change_summary, summarize_change
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel, StackId, StackReport
+from driftwarden.core.model import SeverityLevel, StackId, StackRef, StackReport
+from driftwarden.reports.next_steps import (
+    RESTORE_UNRECORDED,
+    NextStep,
+    StackCommands,
+    format_selector,
+    list_deletion_steps,
+    list_state_options,
+)
 from driftwarden.reports.stack import build_stack_object
 
 if TYPE_CHECKING:
@@ -45,6 +53,8 @@ class FindingRow:
         sides: `stateValue` and `awsValue`, each omitted if the property is absent on that side.
         history_entry: Lifecycle state and attribution, if known.
         since: Time of the snapshot, for a change detected by snapshot comparison.
+        physical_id: `***` if it was built from a secret, in which case `console_url` is empty.
+        is_unrecorded: Only a snapshot knows the earlier value, so a revert cannot restore it.
     """
 
     account: str
@@ -61,6 +71,27 @@ class FindingRow:
     controls: tuple[str, ...]
     history_entry: HistoryEntry | None = None
     since: str = ""
+    physical_id: str = ""
+    console_url: str = ""
+    is_unrecorded: bool = False
+    commands: StackCommands | None = None
+
+    @property
+    def next_steps(self) -> tuple[NextStep, ...]:
+        """How to undo or keep this finding alone. Empty for closed findings and scan health."""
+        if self.kind == "deleted":
+            return list_deletion_steps(self.stack, self.resource_type)
+        if not self.sides:
+            return ()
+        commands = self.commands or StackCommands(StackRef(self.stack, self.region))
+        selector = format_selector(self.logical_id, self.path)
+        undo = NextStep(RESTORE_UNRECORDED) if self.is_unrecorded else commands.build_revert_step(selector)
+        return undo, commands.build_accept_step(selector)
+
+    @property
+    def next_step(self) -> str:
+        """The `next_steps` as text, one per line."""
+        return "\n".join(map(str, self.next_steps))
 
     @cached_property
     def key(self) -> str:
@@ -127,6 +158,7 @@ class ReportView:
     finished: datetime
     state_key: str = ""
     history_entries: Mapping[tuple[str, str], HistoryEntry] = field(default_factory=dict)
+    commands: StackCommands | None = None
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> ReportView | None:
@@ -139,13 +171,15 @@ class ReportView:
             datetime.fromisoformat(document.finished_at),
             document.state.key if document.state else "",
             {(entry.logical_id, entry.path): entry for entry in document.finding_history},
+            commands=StackCommands.from_scan_report(document),
         )
 
     @classmethod
     def from_stack_report(cls, report: StackReport, account: str, finished: datetime) -> ReportView:
         """Create a view of comparison results, which must already be redacted."""
         key = report.origin.key if report.origin else ""
-        return cls(build_stack_object(report), account, finished, key)
+        commands = StackCommands(report.ref, list_state_options(report.ref, report.origin, account))
+        return cls(build_stack_object(report), account, finished, key, commands=commands)
 
     @property
     def name(self) -> str:
@@ -159,7 +193,11 @@ class ReportView:
     def rows(self) -> list[FindingRow]:
         """All findings, most severe first."""
         rows = (
-            replace(row, history_entry=self.history_entries.get((row.logical_id, row.path)))
+            replace(
+                row,
+                commands=self.commands,
+                history_entry=self.history_entries.get((row.logical_id, row.path)),
+            )
             for row in iter_finding_rows(self.stack, self.account)
         )
         return sorted(rows, key=lambda row: row.level.rank if row.level else len(SeverityLevel))
@@ -179,8 +217,9 @@ def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") ->
 def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[FindingRow]:
     """Yield a row for each change and deletion in a stack's `--json` object, in report order."""
     severities = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
-    snapshot_times = {
-        (e["logicalId"], snapshot_path["path"]): snapshot_path["since"]
+    resources = {e["logicalId"]: e for e in stack.get("resources", [])}
+    snapshots = {
+        (e["logicalId"], snapshot_path["path"]): snapshot_path
         for e in stack.get("changedSinceSnapshot", [])
         for snapshot_path in e["paths"]
     }
@@ -199,7 +238,8 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
                 location = (entry["logicalId"], change["path"])
                 if kind == "drifted" and location in mismatches:
                     continue  # A strict scan lists it in both groups.
-                severity, since = severities.get(location, {}), snapshot_times.get(location, "")
+                severity, snapshot = severities.get(location, {}), snapshots.get(location, {})
+                resource, since = resources.get(entry["logicalId"], {}), snapshot.get("since", "")
                 yield FindingRow(
                     account=account,
                     stack=stack["stack"],
@@ -214,4 +254,7 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
                     rule=severity.get("rule", ""),
                     controls=tuple(severity.get("controls", ())),
                     since=since,
+                    physical_id=resource.get("physicalId", ""),
+                    console_url=resource.get("consoleUrl", ""),
+                    is_unrecorded=bool(snapshot) and not snapshot.get("revertible"),
                 )

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
 from urllib.parse import quote
 
+from driftwarden.aws.console import build_console_url
 from driftwarden.reports.storage.keys import build_html_key
-
-_CONSOLE_HOSTS: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,9 +30,6 @@ class ReportLocation:
     @property
     def console_url(self) -> str:
         """The report's URL in the S3 console of the region's partition."""
-        host = next((host for start, host in _CONSOLE_HOSTS.items() if self.region.startswith(start)), None)
-        host = host or f"{self.region}.console.aws.amazon.com"
-        return (
-            f"https://{host}/s3/object/{quote(self.bucket)}?region={quote(self.region)}"
-            f"&prefix={quote(self.key, safe='')}"
+        return build_console_url(
+            self.region, f"s3/object/{quote(self.bucket)}?prefix={quote(self.key, safe='')}"
         )

@@ -14,6 +14,7 @@ def _is_table(record: ResourceState, resource: str) -> bool:
 
 TABLE = ResourceType(
     name="AWS::Cassandra::Table",
+    restore="keyspaces:RestoreTable, if point-in-time recovery was enabled",
     properties={
         **{
             f"BillingMode.ProvisionedThroughput.{kind}CapacityUnits": Prop(

@@ -52,6 +52,7 @@ _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn
 
 ALARM = ResourceType(
     name="AWS::CloudWatch::Alarm",
+    console_page="cloudwatch/home#alarmsV2:alarm/{id}",
     service="cloudwatch",
     calls=(
         Call(

@@ -82,6 +82,7 @@ _FILE_SYSTEM_CHILDREN = (
 
 FILE_SYSTEM = ParentType(
     name="AWS::EFS::FileSystem",
+    restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     service="efs",
     not_found_codes=_FILE_SYSTEM_NOT_FOUND,
     calls=(

@@ -75,6 +75,7 @@ _MODIFY = Write(
 
 CACHE_CLUSTER = ResourceType(
     name="AWS::ElastiCache::CacheCluster",
+    restore="elasticache:CreateCacheCluster, if a snapshot exists",
     service="elasticache",
     not_found_codes=_CLUSTER_NOT_FOUND,
     calls=(
@@ -220,6 +221,7 @@ def _is_failover_node(value: ControlledValue) -> bool:
 
 REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::ReplicationGroup",
+    restore="elasticache:CreateReplicationGroup, if a snapshot exists",
     properties={
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),

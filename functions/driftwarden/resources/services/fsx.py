@@ -203,6 +203,7 @@ def _build_block_props(
 
 FILE_SYSTEM = ResourceType(
     name="AWS::FSx::FileSystem",
+    restore="fsx:CreateFileSystemFromBackup, if a backup exists",
     service="fsx",
     not_found_codes=("FileSystemNotFound",),
     calls=(

@@ -127,6 +127,8 @@ _KEY_CHILDREN = (
 
 KEY = ParentType(
     name="AWS::KMS::Key",
+    console_page="kms/home#/kms/keys/{id}",
+    undelete="kms:CancelKeyDeletion during the waiting period, then kms:EnableKey",
     service="kms",
     not_found_codes=_NOT_FOUND,
     calls=(

@@ -133,6 +133,7 @@ _LOG_GROUP_CHILDREN = (
 
 LOG_GROUP = ParentType(
     name="AWS::Logs::LogGroup",
+    console_page="cloudwatch/home#logsV2:log-groups/log-group/{id}",
     service="logs",
     camel_case_api=True,
     not_found_codes=("ResourceNotFoundException",),

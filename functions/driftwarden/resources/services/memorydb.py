@@ -15,6 +15,7 @@ USER = ResourceType(
 
 CLUSTER = ResourceType(
     name="AWS::MemoryDB::Cluster",
+    restore="memorydb:CreateCluster, if a snapshot exists",
     properties={
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION)
     },

@@ -9,6 +9,7 @@ from driftwarden.resources.spec.types import Prop, ResourceType
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
+    restore="redshift:RestoreFromClusterSnapshot, if a snapshot exists",
     properties={
         "AvailabilityZone": Prop(
             controlled_by=accept_if(

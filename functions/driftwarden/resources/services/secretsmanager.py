@@ -64,6 +64,7 @@ _SECRET_CHILDREN = (
 
 SECRET = ParentType(
     name="AWS::SecretsManager::Secret",
+    undelete="secretsmanager:RestoreSecret during the recovery window",
     service="secretsmanager",
     not_found_codes=("ResourceNotFoundException",),
     children=_SECRET_CHILDREN,

@@ -73,6 +73,7 @@ _QUEUE_CHILDREN = (
 
 QUEUE = ParentType(
     name="AWS::SQS::Queue",
+    console_page="sqs/v3/home#/queues/{id}",
     service="sqs",
     evidence="SetQueueAttributes reference; an empty text removes the attribute",
     not_found_codes=_NOT_FOUND,
@@ -175,6 +176,7 @@ _POLICY = CustomWrite(_set_policy, ("SetQueueAttributes",), can_unset=False)
 
 QUEUE_POLICY = ResourceType(
     name="AWS::SQS::QueuePolicy",
+    console_page="sqs/v3/home#/queues/{props.Queues.0}",
     service="sqs",
     not_found_codes=_NOT_FOUND,
     extra_read_calls=(Call("GetQueueAttributes"),),

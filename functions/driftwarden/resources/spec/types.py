@@ -246,6 +246,10 @@ class ResourceType:
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
         account_wide: Whether all resources of this type in a region manage the same setting.
+        console_page: Console path with `{id}`, `{id.N}` and `{props.NAME}` placeholders. Without it, the link
+            is built from the resource's ARN.
+        undelete: The operation that cancels a deletion, and when it is available.
+        restore: The operation that recovers a deleted resource's data, and what it requires.
     """
 
     name: str
@@ -268,6 +272,9 @@ class ResourceType:
     writes: tuple[AnyWrite, ...] = ()
     retryable_codes: tuple[str, ...] = ()
     account_wide: bool = False
+    console_page: str = ""
+    undelete: str = ""
+    restore: str = ""
 
     @property
     def has_reader(self) -> bool:

@@ -117,7 +117,10 @@ class SnapshotDiffer:
             finding = replace(finding, outcome=Outcome.DRIFTED, changes=(*finding.changes, *changes))
         values = {change.path: change.aws for change in found}
         paths = [*values, *(path for path in reported if overlaps(path, deployment.absorbed_paths))]
-        entries = tuple(SnapshotChange(path=path, since=snapshot.captured_at) for path in paths)
+        entries = tuple(
+            SnapshotChange(path=path, since=snapshot.captured_at, revertible=path not in values)
+            for path in paths
+        )
         return replace(result, finding=replace(finding, snapshot_changes=entries), snapshot_values=values)
 
 

@@ -69,6 +69,7 @@ GATEWAY_RESPONSE = ResourceType(
 
 API = ParentType(
     name="AWS::ApiGateway::RestApi",
+    console_page="apigateway/main/apis/{id}/resources",
     service="apigateway",
     not_found_codes=("NotFoundException",),
     children=REST_API_CHILDREN,

@@ -213,6 +213,7 @@ _TAGS = TagWrite(
 
 DISTRIBUTION = ResourceType(
     name="AWS::CloudFront::Distribution",
+    console_page="cloudfront/v4/home#/distributions/{id}",
     service="cloudfront",
     not_found_codes=_NOT_FOUND_CODES,
     calls=(

@@ -280,6 +280,8 @@ _REPLICAS = CustomWrite(
 
 GLOBAL_TABLE = ParentType(
     name="AWS::DynamoDB::GlobalTable",
+    console_page="dynamodbv2/home#table?name={id}",
+    restore="dynamodb:RestoreTableFromBackup (point-in-time recovery leaves a backup for 35 days)",
     service="dynamodb",
     not_found_codes=NOT_FOUND_CODES,
     extra_read_calls=(

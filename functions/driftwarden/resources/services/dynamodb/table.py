@@ -143,6 +143,8 @@ def _build_autoscaled_prop(level: str, kind: str) -> Prop:
 
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
+    console_page="dynamodbv2/home#table?name={id}",
+    restore="dynamodb:RestoreTableFromBackup (point-in-time recovery leaves a backup for 35 days)",
     service="dynamodb",
     not_found_codes=NOT_FOUND_CODES,
     calls=(

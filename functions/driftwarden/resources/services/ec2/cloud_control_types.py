@@ -55,6 +55,7 @@ def _build_gp3_default(default: int) -> Callable[[Mapping[str, Any]], Any]:
 
 VOLUME = ResourceType(
     name="AWS::EC2::Volume",
+    restore="ec2:CreateVolume, if a snapshot exists",
     derived_from={"Iops": ("Size", "VolumeType"), "Throughput": ("VolumeType",)},
     properties={
         "Iops": Prop(default=_build_gp3_default(3000), evidence="CreateVolumeRequest reference"),

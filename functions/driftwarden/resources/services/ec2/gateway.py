@@ -93,6 +93,7 @@ def _read_zone_addresses(reading: ResourceRead) -> Any:
 
 NAT_GATEWAY = ResourceType(
     name="AWS::EC2::NatGateway",
+    console_page="vpcconsole/home#NatGatewayDetails:natGatewayId={id}",
     service="ec2",
     not_found_codes=("NatGatewayNotFound",),
     calls=(

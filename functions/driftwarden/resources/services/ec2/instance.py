@@ -71,6 +71,8 @@ def _find_attached_interfaces(record: ResourceState, stack: SiblingLookup) -> It
 
 INSTANCE = ResourceType(
     name="AWS::EC2::Instance",
+    console_page="ec2/home#InstanceDetails:instanceId={id}",
+    restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     service="ec2",
     not_found_codes=_NOT_FOUND_CODES,
     calls=(

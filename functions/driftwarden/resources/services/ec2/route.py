@@ -36,6 +36,7 @@ _ROUTE_TABLES: Final = build_id_batch(
 
 ROUTE_TABLE = ParentType(
     name="AWS::EC2::RouteTable",
+    console_page="vpcconsole/home#RouteTableDetails:RouteTableId={id}",
     service="ec2",
     not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
     calls=(Call("DescribeRouteTables", {"RouteTableIds": ["{id}"]}, result_path="RouteTables.0"),),
@@ -117,6 +118,7 @@ _TARGET = Prop(write=_REPLACE, warn=_REROUTE_WARNING)
 
 ROUTE = ResourceType(
     name="AWS::EC2::Route",
+    console_page="vpcconsole/home#RouteTableDetails:RouteTableId={id.0}",
     service="ec2",
     id_parts=2,
     not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,

@@ -240,6 +240,7 @@ _GROUPS: Final = build_id_batch("DescribeSecurityGroups", "SecurityGroups", "Gro
 
 SECURITY_GROUP = ResourceType(
     name="AWS::EC2::SecurityGroup",
+    console_page="ec2/home#SecurityGroup:groupId={id}",
     service="ec2",
     not_found_codes=_NOT_FOUND_CODES,
     calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id}"]}, result_path="SecurityGroups.0"),),
@@ -333,6 +334,7 @@ _UPDATE_DESCRIPTION = Write(
 
 SECURITY_GROUP_INGRESS = ResourceType(
     name="AWS::EC2::SecurityGroupIngress",
+    console_page="ec2/home#SecurityGroup:groupId={props.GroupId}",
     service="ec2",
     id_parts=4,
     not_found_codes=_NOT_FOUND_CODES,

@@ -69,6 +69,7 @@ _VPC_TENANCY = Write("ModifyVpcTenancy", _ID_PARAMS)
 
 VPC = ParentType(
     name="AWS::EC2::VPC",
+    console_page="vpcconsole/home#VpcDetails:VpcId={id}",
     service="ec2",
     not_found_codes=_VPC_NOT_FOUND_CODES,
     calls=(
@@ -126,6 +127,7 @@ _RECORDS_ON_LAUNCH: Final = ("EnableResourceNameDnsAAAARecord", "EnableResourceN
 
 SUBNET = ResourceType(
     name="AWS::EC2::Subnet",
+    console_page="vpcconsole/home#SubnetDetails:subnetId={id}",
     service="ec2",
     not_found_codes=("InvalidSubnetID.NotFound",),
     calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, result_path="Subnets.0"),),

@@ -174,6 +174,7 @@ _ROLE_TAGS: Final = TagWrite("TagRole", "UntagRole", _ROLE)
 
 ROLE = ResourceType(
     name="AWS::IAM::Role",
+    console_page="iam/home#/roles/details/{id}",
     service="iam",
     not_found_codes=NOT_FOUND,
     calls=(
@@ -245,6 +246,7 @@ def _read_login_profile(context: ResourceRead) -> Any:
 
 USER = ParentType(
     name="AWS::IAM::User",
+    console_page="iam/home#/users/details/{id}",
     service="iam",
     not_found_codes=NOT_FOUND,
     calls=(
@@ -310,6 +312,7 @@ _GROUP_INLINE = build_inline_policies_write("Group")
 
 GROUP = ResourceType(
     name="AWS::IAM::Group",
+    console_page="iam/home#/groups/details/{id}",
     service="iam",
     not_found_codes=NOT_FOUND,
     calls=(

@@ -97,6 +97,7 @@ _FUNCTION_TAGS = TagWrite(
 
 FUNCTION = ParentType(
     name="AWS::Lambda::Function",
+    console_page="lambda/home#/functions/{id}",
     service="lambda",
     evidence="UpdateFunctionConfiguration reference",
     not_found_codes=_NOT_FOUND,

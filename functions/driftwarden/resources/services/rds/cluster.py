@@ -40,6 +40,8 @@ _SERVERLESS_V1: Final = (
 
 DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
+    console_page="rds/home#database:id={id};is-cluster=true",
+    restore="rds:RestoreDBClusterFromSnapshot, if a snapshot exists",
     service="rds",
     not_found_codes=CLUSTER_NOT_FOUND,
     calls=build_cluster_calls("main.TagList"),

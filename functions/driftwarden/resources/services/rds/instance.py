@@ -241,6 +241,8 @@ _PROPERTIES: Final = {
 
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
+    console_page="rds/home#database:id={id};is-cluster=false",
+    restore="rds:RestoreDBInstanceFromDBSnapshot, if a snapshot exists",
     service="rds",
     not_found_codes=INSTANCE_NOT_FOUND,
     calls=build_instance_calls("main.TagList"),

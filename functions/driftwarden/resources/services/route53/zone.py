@@ -93,6 +93,7 @@ _TAGS = TagWrite(
 
 HOSTED_ZONE = ParentType(
     name="AWS::Route53::HostedZone",
+    console_page="route53/v2/hostedzones#ListRecordSets/{id}",
     service="route53",
     not_found_codes=_ZONE_NOT_FOUND,
     calls=(
@@ -304,6 +305,7 @@ _UPSERT = Write("ChangeResourceRecordSets", style="bare", finalize_request=_buil
 
 RECORD_SET = ResourceType(
     name="AWS::Route53::RecordSet",
+    console_page="route53/v2/hostedzones#ListRecordSets/{props.HostedZoneId}",
     service="route53",
     not_found_codes=_ZONE_NOT_FOUND,
     extra_read_calls=(Call("ListResourceRecordSets"), Call("ListHostedZonesByName")),

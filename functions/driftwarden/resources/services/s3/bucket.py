@@ -65,6 +65,8 @@ def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
 
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
+    console_page="s3/buckets/{id}",
+    restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     service="s3",
     not_found_codes=("404", "NoSuchBucket"),
     calls=BUCKET_CALLS,

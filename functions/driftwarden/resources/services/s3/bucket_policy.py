@@ -85,6 +85,7 @@ _BUCKET_POLICY = Write("PutBucketPolicy", {"Bucket": "{id}"})
 
 BUCKET_POLICY = ResourceType(
     name="AWS::S3::BucketPolicy",
+    console_page="s3/buckets/{props.Bucket}?tab=permissions",
     service="s3",
     not_found_codes=("NoSuchBucket", "NoSuchBucketPolicy"),
     calls=(Call("GetBucketPolicy", {"Bucket": "{id}"}, result_path="Policy"),),

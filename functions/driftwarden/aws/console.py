@@ -1,0 +1,20 @@
+"""Links to the AWS Management Console."""
+
+from __future__ import annotations
+
+from typing import Final
+from urllib.parse import quote
+
+_HOSTS_BY_REGION_PREFIX: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
+
+
+def build_console_url(region: str, page: str) -> str:
+    """Return the URL of `page` (a path, with optional query and fragment) in a region's partition."""
+    region = quote(region, safe="", errors="replace")
+    hosts = (host for prefix, host in _HOSTS_BY_REGION_PREFIX.items() if region.startswith(prefix))
+    location, separator, fragment = page.partition("#")
+    path, _, query = location.partition("?")
+    parameters = "&".join(filter(None, (f"region={region}", query)))
+    return (
+        f"https://{next(hosts, f'{region}.console.aws.amazon.com')}/{path}?{parameters}{separator}{fragment}"
+    )

@@ -1,0 +1,137 @@
+"""The recommended actions for findings, shared by alerts, reports and `explain`."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import StackRef, StateOrigin
+from driftwarden.resources.registry import get_declaration
+
+if TYPE_CHECKING:
+    from driftwarden.reports.document import ScanReport, StateObject
+
+RESTORE_UNRECORDED: Final = (
+    "The state lacks the earlier value, so a revert cannot restore it. Restore it by hand, or change it in "
+    "the app (new code, for a function) and deploy; cdkd skips unchanged resources"
+)
+_PLAIN_PATH: Final = re.compile(r"[\w-]+(\.[\w-]+|\[\d+\])*", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class NextStep:
+    """An instruction without final punctuation, and the shell command that carries it out, if any."""
+
+    text: str
+    command: str = ""
+
+    def __str__(self) -> str:
+        return escape_controls(f"{self.text}: {self.command}" if self.command else f"{self.text}.")
+
+
+@dataclass(frozen=True, slots=True)
+class StackCommands:
+    """Builds the CLI commands for one stack. `options` select its state and credentials."""
+
+    ref: StackRef
+    options: tuple[str, ...] = ()
+    deployment: str = DEFAULT_DEPLOYMENT
+    ignores_undeclared: bool = False
+
+    @classmethod
+    def from_scan_report(cls, document: ScanReport) -> StackCommands:
+        """Address the state and the deployment that a stored scan used."""
+        ref, scanner = StackRef(document.stack, document.region), document.scanner
+        options = list_state_options(ref, document.state, document.account)
+        if scanner is None:
+            return cls(ref, options)
+        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared)
+
+    def build_explain_step(self, logical_id: str) -> NextStep:
+        """Return the step that looks up a resource's changes in CloudTrail."""
+        return NextStep(f"To see who changed {logical_id}", self._format("explain", logical_id, "--who"))
+
+    def build_revert_step(self, selector: str = "") -> NextStep:
+        """Return the step that reverts the findings that match an `--only` selector, or all of them."""
+        removal = () if self.ignores_undeclared else ("--remove-undeclared",)
+        return NextStep(
+            f"To undo {'this' if selector else 'the changes and additions'} (shows a plan and asks first)",
+            self._format_drift(selector, "--revert", *removal),
+        )
+
+    def build_accept_step(self, selector: str = "") -> NextStep:
+        """Return the step that accepts the findings that match an `--only` selector, or all of them."""
+        subject = "this, declare it" if selector else "all changes, declare them"
+        return NextStep(
+            f"To keep {subject} in the app and deploy, or run", self._format_drift(selector, "--accept")
+        )
+
+    def _format_drift(self, selector: str, *action: str) -> str:
+        undeclared = ("--undeclared", "ignore") if self.ignores_undeclared else ()
+        return self._format(
+            "drift", "--strict", *action, *(("--only", selector) if selector else ()), *undeclared
+        )
+
+    def _format(self, command: str, *arguments: str) -> str:
+        return format_cli_command(
+            self.deployment,
+            command,
+            self.ref.name,
+            *arguments,
+            "--stack-region",
+            self.ref.region,
+            *self.options,
+        )
+
+
+def list_state_options(
+    ref: StackRef, origin: StateOrigin | StateObject | None, account: str
+) -> tuple[str, ...]:
+    """Return `--state-bucket` and `--state-prefix` where they differ from cdkd's defaults."""
+    if origin is None:
+        return ()
+    prefix = origin.key.rpartition(f"/{ref.name}/")[0]
+    return (
+        *(() if origin.bucket == f"cdkd-state-{account}" else ("--state-bucket", origin.bucket)),
+        *(() if prefix == "cdkd" else ("--state-prefix", prefix)),
+    )
+
+
+def format_selector(logical_id: str, path: str) -> str:
+    """Return the `--only` value for a displayed path. A path with special characters is quoted as a whole."""
+    if not _PLAIN_PATH.fullmatch(path):
+        path = '"' + re.sub(r'(["\\])', r"\\\1", path) + '"'
+    return f"{logical_id}:{path}"
+
+
+def list_recovery_steps(resource_type: str) -> list[NextStep]:
+    """List the service's own ways to recover a deleted resource or its data."""
+    declaration = get_declaration(resource_type)
+    if declaration and declaration.undelete:
+        return [NextStep(f"First try to recover the {resource_type} itself with {declaration.undelete}")]
+    if declaration and declaration.restore:
+        return [NextStep(f"To recover the data of the {resource_type}, use {declaration.restore}")]
+    return []
+
+
+def build_recreate_step(stack: str) -> NextStep:
+    """Return the step that recreates a deleted resource. The state does not record construct paths."""
+    if "~" in stack:
+        # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
+        return NextStep(
+            "To recreate a deleted resource of a nested stack, remove it from the app and deploy, then add it "
+            "back and deploy. Its data does not come back"
+        )
+    return NextStep(
+        "A deploy alone does not recreate a deleted resource. In the CDK app, run "
+        f"`cdkd orphan {stack}/CONSTRUCT_PATH` (the resource's aws:cdk:path in the template), then "
+        f"`cdkd deploy {stack}`. Its data does not come back"
+    )
+
+
+def list_deletion_steps(stack: str, resource_type: str) -> tuple[NextStep, ...]:
+    """List the steps for one deleted resource, recovery first."""
+    return (*list_recovery_steps(resource_type), build_recreate_step(stack))

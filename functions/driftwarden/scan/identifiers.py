@@ -1,0 +1,59 @@
+"""Adds the physical id and a console link to each resource that needs attention."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Final
+from urllib.parse import quote, unquote
+
+from driftwarden.aws.console import build_console_url
+from driftwarden.core.model import Finding, Outcome, ResourceState, StackState
+from driftwarden.resources.registry import get_declaration
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.physical_ids import list_secret_ids, mask_physical_id
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
+
+_PLACEHOLDER: Final = re.compile(r"\{([\w.]+)\}")
+
+
+def add_identifiers(finding: Finding, state: StackState) -> Finding:
+    """Set `physical_id` and `console_url` if the resource differs, was deleted or was not compared."""
+    record = state.records.get(finding.logical_id)
+    is_deleted = finding.outcome is Outcome.DELETED
+    if record is None or not record.physical_id or not (finding.differences or finding.cause or is_deleted):
+        return finding
+    physical_id = mask_physical_id(record, state.records)
+    page = _find_declared_page(record) or _build_generic_page(record)
+    is_secret = physical_id == MASK or any(
+        text in unquote(page) for text in list_secret_ids(record, state.records)
+    )
+    url = "" if is_secret else build_console_url(state.ref.region, page)
+    return replace(finding, physical_id=physical_id, console_url=url)
+
+
+def _find_declared_page(record: ResourceState) -> str:
+    """Fill in the type's `console_page`. Return "" if it has none, or a value is missing or secret."""
+    declaration = get_declaration(record.resource_type)
+    page = declaration.console_page if declaration else ""
+    sources = {"id": record.physical_id.split("|"), "props": record.properties}
+    for name in _PLACEHOLDER.findall(page):
+        path = tuple(int(part) if part.isdigit() else part for part in name.split("."))
+        value = record.physical_id if name == "id" else get_nested_value(sources, path)
+        if not isinstance(value, str) or MASK in value or REFERENCE_PATTERN.search(value):
+            return ""
+        page = page.replace(f"{{{name}}}", _encode(value))
+    return page
+
+
+def _build_generic_page(record: ResourceState) -> str:
+    """Use the console's ARN redirect (as the AWS Toolkits do), or else a Resource Explorer search."""
+    type_name = record.resource_type.rpartition("::")[2]
+    for value in (record.physical_id, *map(record.attributes.get, ("Arn", f"{type_name}Arn"))):
+        if isinstance(value, str) and value.startswith("arn:") and "|" not in value:
+            return f"go/view?arn={_encode(value)}"
+    return f"resource-explorer/home#/search?query={_encode(record.physical_id.partition('|')[0])}"
+
+
+def _encode(text: str) -> str:
+    return quote(text, safe="", errors="replace")

@@ -1,0 +1,50 @@
+"""Masks physical ids that were built from a secret.
+
+The redactor cannot find a secret that is short, unreadable, rotated or lowercased by AWS, so the decision is
+based on how the resource's name is declared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
+
+
+def mask_physical_id(record: ResourceState, records: Mapping[str, ResourceState]) -> str:
+    """Return the physical id, or `***` if it includes a secret name of the resource or of a dependency."""
+    secret_ids = list_secret_ids(record, records)
+    return MASK if any(text in record.physical_id for text in secret_ids) else record.physical_id
+
+
+def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState]) -> list[str]:
+    """List the physical ids, of a resource and its dependencies, that were built from a secret."""
+    related = (record, *(records[name] for name in record.dependencies if name in records))
+    return [
+        resource.physical_id for resource in related if resource.physical_id and _has_secret_name(resource)
+    ]
+
+
+def _has_secret_name(record: ResourceState) -> bool:
+    if not may_contain_secrets(record):
+        return False
+    paths = [*record.no_echo_leaves]
+    for name, value in record.properties.items():
+        # Some types keep their name in a wrapper, such as `TableInput.Name`.
+        fields = {(name, "Name"): value.get("Name")} if isinstance(value, Mapping) else {(name,): value}
+        paths += (
+            path for path, item in fields.items() if MASK in str(item) or REFERENCE_PATTERN.search(str(item))
+        )
+    schema = get_schema(record.resource_type)
+    if schema is None:
+        return bool(paths)
+    is_composite = "|" in record.physical_id
+    names = {"Name", f"{record.resource_type.rpartition('::')[2]}Name", *schema.identifier}
+    names.update(
+        path[0]
+        for path in schema.create_only
+        if is_composite or path[0].endswith(("Name", "Identifier", "Path"))
+    )
+    return any(path[0] in names or path[1:] == ("Name",) for path in paths)
