@@ -13,6 +13,7 @@ import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
+from moto.rds.models import rds_backends
 
 from driftwarden.core.model import ReadFailure
 from driftwarden.scan.snapshots.document import StackSnapshot
@@ -405,3 +406,19 @@ class TestSecrets:
             for key in (SNAPSHOT_KEY, f"{SNAPSHOT_KEY}.backup"):
                 world.s3.delete_object(Bucket="reports", Key=key)
         assert digests[0] != digests[1]
+
+
+@pytest.mark.parametrize("multi_az", [True, False])
+def test_zone_change_is_quiet_only_after_a_failover(shop: ShopStack, multi_az: bool) -> None:
+    template: dict[str, Any] = {
+        "DBInstanceIdentifier": "db",
+        "Engine": "postgres",
+        "DBInstanceClass": "db.t3.micro",
+        "MultiAZ": multi_az,
+    }
+    boto3.client("rds").create_db_instance(**template)
+    shop.rows = {"Db": {"physicalId": "db", "resourceType": "AWS::RDS::DBInstance", "properties": template}}
+    shop.write_state()
+    shop.scan()
+    rds_backends[ACCOUNT]["us-east-1"].databases["db"].availability_zone = "us-east-1f"
+    assert ("Db.AvailabilityZone" in get_changes(shop.scan())) is not multi_az

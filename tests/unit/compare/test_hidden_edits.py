@@ -101,6 +101,7 @@ def test_property_that_goes_from_absent_to_set_is_reported(kind: str, live: Any)
     ("kind", "template", "added"),
     [
         ("DMS::ReplicationConfig", {}, {"ReplicationSettings": {"Logging": {"Level": "a"}}}),
+        ("EC2::SecurityGroup", {}, {"SecurityGroupEgress": [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]}),
         ("Synthetics::Canary", {}, {"BrowserConfigs": [{"BrowserType": "CHROME"}]}),
         ("RUM::AppMonitor", {"Domain": "example.org"}, {"DomainList": ["example.org"]}),
         (

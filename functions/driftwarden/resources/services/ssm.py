@@ -6,6 +6,7 @@ import json
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, tag_map
@@ -139,6 +140,7 @@ DOCUMENT = ResourceType(
         "DocumentFormat": Prop(
             normalize=lambda _: "JSON",
             evidence="GetDocument reference: returns the requested format, JSON by default",
+            initial_value=UNKNOWN,
         ),
     },
 )

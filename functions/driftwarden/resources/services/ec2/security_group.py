@@ -17,8 +17,8 @@ from driftwarden.resources.spec.converters import non_empty, normalize_ip_protoc
 from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, list_or_empty, refers_to
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -238,6 +238,13 @@ def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
 
 _GROUPS: Final = build_id_batch("DescribeSecurityGroups", "SecurityGroups", "GroupId", "group-id", "{id.0}")
 
+
+def _get_initial_egress(live: Mapping[str, Any]) -> list[Any]:
+    """A new group allows all outbound traffic, over IPv6 too if its VPC has an IPv6 range."""
+    rules = [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}, {"IpProtocol": "-1", "CidrIpv6": "::/0"}]
+    return rules if len(list_or_empty(live.get("SecurityGroupEgress"))) > 1 else rules[:1]
+
+
 SECURITY_GROUP = ResourceType(
     name="AWS::EC2::SecurityGroup",
     console_page="ec2/home#SecurityGroup:groupId={id}",
@@ -253,6 +260,8 @@ SECURITY_GROUP = ResourceType(
             write=_RULES,
             warn=RevertWarning("all rules not in the baseline are revoked", _revokes),
             owned_by=_build_sibling_rule_finder("Egress"),
+            initial_value=_get_initial_egress,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "SecurityGroupEgress.*.FromPort": _FROM_PORT,
         "SecurityGroupEgress.*.IpProtocol": _PROTOCOL,
