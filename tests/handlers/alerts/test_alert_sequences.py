@@ -90,18 +90,27 @@ class AlertMachine(RuleBasedStateMachine):
     def edit(self, name: str, choice: int, fault: str | None) -> None:
         # Code that is replaced before any scan saw the deployed version cannot be detected.
         if name != "Function" or not self.code_is_new:
-            self.set_live(name, VALUES[name][choice], fault)
+            others = [value for value in VALUES[name] if value != self.expected[name]]
+            self.set_live(name, others[choice % len(others)], fault)
 
     @rule(name=names, fault=st.none() | faults)
     def undo(self, name: str, fault: str | None) -> None:
         self.set_live(name, self.expected[name], fault)
 
-    @rule(name=names, first=choices, last=choices, undo_faults=st.lists(faults, min_size=1, max_size=3))
-    def edit_repeatedly(self, name: str, first: int, last: int, undo_faults: list[str]) -> None:
-        for fault in undo_faults:
-            self.edit(name, first, "")
-            self.undo(name, fault)
-        self.edit(name, last, None)
+    @rule(name=names, fault=st.sampled_from(HISTORY_FAULTS) | faults)
+    def undo_and_repeat_edit(self, name: str, fault: str) -> None:
+        self.edit(name, 0, "")
+        self.undo(name, fault)
+        self.edit(name, 0, None)
+        self.healthy_scan()
+
+    @precondition(lambda self: "Group" not in self.flapping)
+    @rule(choice=choices)
+    def flap_then_edit(self, choice: int) -> None:
+        for _ in range(3):
+            self.undo("Group", "")
+            self.edit("Group", choice, "")
+        self.edit("Group", choice + 1, None)
         self.healthy_scan()
 
     def set_live(self, name: str, value: int, fault: str | None) -> None:
