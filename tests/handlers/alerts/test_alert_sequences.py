@@ -160,6 +160,12 @@ class AlertMachine(RuleBasedStateMachine):
     def lock(self) -> None:
         self.stack.lock()
 
+    @rule(name=names, choice=choices)
+    def edit_while_locked(self, name: str, choice: int) -> None:
+        self.stack.lock()
+        self.edit(name, choice, "")
+        self.healthy_scan()
+
     @rule(hours=st.sampled_from([1, 3, 25, 200]))
     def advance_clock(self, hours: int) -> None:
         self.stack.wait(hours)
