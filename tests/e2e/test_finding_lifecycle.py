@@ -24,7 +24,7 @@ pytestmark = pytest.mark.e2e
 
 STACK: Final = "Ledger"
 LOG_GROUP: Final = "/ledger/audit"
-_TIMESTAMP: Final = re.compile(r'(?<=")\d{4}-\d\d-\d\dT[^"]+(?=")')
+_TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
