@@ -166,7 +166,7 @@ def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket
         *more,
     ]
     attributes = {"kind": "digest", "fleet": fleet, "severity": worst}
-    subject = f"[digest] {fleet}: {len(stacks):,} stacks with updates, worst {worst}"
+    subject = f"{worst.upper()} [digest] {fleet}: {len(stacks):,} stacks with updates"
     return Alert(
         subject=subject[:MAX_SUBJECT_LENGTH],
         text="\n".join([*lines, "", f"Full fleet report: aws s3 cp {page} fleet.html"]),

@@ -58,7 +58,8 @@ def _build_with_limit(
 def _format_subject(fleet: str, removed: int, unread: int) -> str:
     parts = [f"{removed:,} stacks no longer watched"] if removed else []
     parts += [f"{unread:,} state sources cannot be read"] if unread else []
-    return f"[fleet] {fleet}: {', '.join(parts) or 'the inventory was corrupt'}"[:MAX_SUBJECT_LENGTH]
+    summary = ", ".join(parts) or "the inventory was corrupt"
+    return f"{'ERROR' if unread else 'WARNING'} [fleet] {fleet}: {summary}"[:MAX_SUBJECT_LENGTH]
 
 
 def _render_text(

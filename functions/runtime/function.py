@@ -14,10 +14,11 @@ from aws_lambda_powertools.metrics import Metrics, MetricUnit
 from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 
 from driftwarden.aws.clients import close_default_connections
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.document import ScanReport
+from driftwarden.reports.document import ScannerInfo, ScanReport
 from driftwarden.secrets.redact import Redactor
 
 SERVICE: Final = "driftwarden-lambda"
@@ -87,7 +88,7 @@ class FunctionEnvironment(BaseModel):
         except ValidationError as error:
             raise ConfigurationError(
                 f"The function's environment is invalid: {format_validation_error(error)}. "
-                f"Deploy the infrastructure again."
+                "Restore the variables to the values in the function's CloudFormation template."
             ) from None
 
 
@@ -96,6 +97,9 @@ class ScannerEnvironment(FunctionEnvironment):
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
+    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
+    scan_target: str = Field(alias="SCAN_TARGET", default="")
+    has_gate: bool = Field(alias="HAS_GATE", default=False)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
     reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
     state_bucket: str | None = Field(alias="STATE_BUCKET", default=None)
@@ -110,6 +114,18 @@ class ScannerEnvironment(FunctionEnvironment):
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
     reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
     metrics: MetricScope = Field(alias="METRICS", default="stack")
+
+    def describe_scanner(self, *, ignores_undeclared: bool = False) -> ScannerInfo:
+        """Return the details that the commands in alerts and reports need."""
+        region, account = self.alerts_topic_arn.split(":")[3:5]
+        return ScannerInfo(
+            deployment=self.deployment,
+            account=account,
+            region=region,
+            target=self.scan_target,
+            has_gate=self.has_gate,
+            ignores_undeclared=ignores_undeclared,
+        )
 
 
 def format_validation_error(error: ValidationError) -> str:

@@ -12,6 +12,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, Validat
 from pydantic.alias_generators import to_camel
 
 from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import StackRef
@@ -130,6 +131,7 @@ class GateEnvironment(FunctionEnvironment):
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
+    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
     approvals_topic_arn: str = Field(alias="APPROVALS_TOPIC_ARN", min_length=1)
     revert_arn: str = Field(alias="REVERT_ARN", min_length=1)
     run_arn: str = Field(alias="RUN_ARN", min_length=1)
@@ -177,7 +179,11 @@ class GateEnvironment(FunctionEnvironment):
         """Build the links that an approver needs to read a stored plan and decide on it."""
         location = self.audit_store.get_location(build_plan_key(plan.plan.ref, plan.plan_id))
         return NotificationLinks(
-            document=location, decide=self.decide_arn, revert=self.revert_arn, approvals=self.approvals
+            document=location,
+            decide=self.decide_arn,
+            revert=self.revert_arn,
+            approvals=self.approvals,
+            deployment=self.deployment,
         )
 
     def require_run(self, execution: str, *states: str) -> tuple[RunInput, EnteredState]:
@@ -237,7 +243,7 @@ class GateEnvironment(FunctionEnvironment):
         if overrides is None:
             raise GateError(
                 f"Stack {ref.name} in {ref.region} does not allow reverts here. Set revert = true for it in "
-                "infra/watched-stacks.toml and deploy, or correct the name and the region."
+                "infra/watched-stacks.toml and run `make deploy`, or correct the name and the region."
             )
         settings = StackRevertSettings(
             state_bucket=overrides.state_bucket or self.state_bucket,

@@ -74,7 +74,10 @@ class ScanRunner:
         self._invocation = invocation
         self._environment = environment
         self._scan = ScanMetadata(
-            scan_id=invocation.request_id, account=stack.account, started=datetime.now(UTC)
+            scan_id=invocation.request_id,
+            account=stack.account,
+            started=datetime.now(UTC),
+            scanner=environment.describe_scanner(),
         )
         self._bucket = ReportBucket(
             clients, environment.reports_bucket, owner=environment.reports_bucket_owner
@@ -174,7 +177,8 @@ class ScanRunner:
     def _run_scan(self, raw: object) -> ScanReport | SkippedScan:
         try:
             event = parse_event(raw, self._environment)
-            self._scan = replace(self._scan, scanned_resources=event.selected_ids)
+            scanner = self._environment.describe_scanner(ignores_undeclared=event.undeclared == "ignore")
+            self._scan = replace(self._scan, scanned_resources=event.selected_ids, scanner=scanner)
             self._publisher.owner = None if event.owner_tag else event.owner
             self._digest = event.digest
             if event.connections:

@@ -145,6 +145,9 @@ class ScannerFunction(Construct):
             | build_reminder_environment(shared.defaults.reminders)
             | build_owner_topic_environment(shared.defaults)
             | {
+                "DEPLOYMENT": shared.defaults.deployment,
+                "SCAN_TARGET": self.watched.name,
+                "HAS_GATE": json.dumps(self.watched.revert),
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,

@@ -59,6 +59,7 @@ class HandlerFunction(Construct):
             logging_format=lambda_.LoggingFormat.JSON,
             environment=environment
             | {
+                "DEPLOYMENT": shared.defaults.deployment,
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 EXTERNAL_ID_ENV_VAR: shared.defaults.external_id,

@@ -161,7 +161,7 @@ class TestFailedScan:
 
     def test_publishes_failure_alert(self, crashed: Any) -> None:
         (alert,) = crashed.alerts()
-        assert alert["Subject"] == "[failed] Shop us-east-1: StateNotFound"
+        assert alert["Subject"] == "ERROR [failed] Shop us-east-1: StateNotFound"
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
     def test_emits_no_metrics(self, crashed: Any) -> None:
@@ -356,7 +356,7 @@ def test_alerts_before_lambda_timeout(
     monkeypatch.setattr(scan_stack.pipeline, "run_scan", endless)
     monkeypatch.setattr(ReportPublisher, "publish", deliver)
     world.invoke(event, milliseconds=100)
-    assert world.alerts()[0]["Subject"] == "[failed] Shop us-east-1: TimeoutError"
+    assert world.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: TimeoutError"
 
 
 class TestSecrets:

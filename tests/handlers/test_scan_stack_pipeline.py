@@ -70,7 +70,7 @@ def test_missing_state_fails_with_alert(
     with pytest.raises(DriftwardenError, match="StateNotFound"):
         world.invoke(event)
     (alert,) = world.alerts()
-    assert alert["Subject"] == "[failed] Shop us-east-1: StateNotFound"
+    assert alert["Subject"] == "ERROR [failed] Shop us-east-1: StateNotFound"
 
 
 def test_resolved_secret_does_not_leak(

@@ -66,7 +66,7 @@ def test_never_creates_or_deletes_replicas(recorded: list[Any]) -> None:
         RECORD,
         build_table_responses(REGION, REMOTE_REGION),
         {"Replicas": recorded},
-        because="creating or deleting replicas requires a deploy",
+        because="replicas must be created or deleted by hand",
     )
     assert requests == []
 

@@ -9,6 +9,7 @@ import click
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import deployment_options
+from driftwarden.core.advice import format_cli_command
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
@@ -46,7 +47,7 @@ def request(
     else:
         counts = f"{response['resources']} resources to revert, {response['removals']} with undeclared values"
         out.print_line(f"Plan {plan_id} is awaiting approval ({counts}).")
-    out.print_line(f"Review it: driftwarden revert show {plan_id}")
+    out.print_line(f"Review it: {_format_show_command(plan_id, options)}")
     return 0
 
 
@@ -124,7 +125,9 @@ def approve(
         pending_note = (
             f" {response['missing']} more matching approval(s) needed." if response["missing"] else ""
         )
-        out.print_line(f"Approved: {counts}.{pending_note} Follow it: driftwarden revert show {plan_id}")
+        out.print_line(
+            f"Approved: {counts}.{pending_note} Follow it: {_format_show_command(plan_id, options)}"
+        )
     return 0
 
 
@@ -158,6 +161,11 @@ def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) 
     else:
         out.print_line(f"Rejected: plan {plan_id}. Nothing was changed.")
     return 0
+
+
+def _format_show_command(plan_id: str, options: dict[str, Any]) -> str:
+    profile = ("--profile", options["profile"]) if options["profile"] else ()
+    return format_cli_command(options["deployment"], "revert", "show", plan_id, *profile)
 
 
 def _create_approval_client(options: dict[str, Any]) -> ApprovalClient:

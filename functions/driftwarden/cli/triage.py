@@ -18,6 +18,7 @@ from driftwarden.cli.options import (
     reports_option,
     stack_region_option,
 )
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.scan.stack import ScanSettings
 
@@ -77,6 +78,12 @@ def explain(
     session = create_session(redactor, options)
     settings = ScanSettings(undeclared="drift", strict=True, ignore=load_ignore_rules(session, None))
     bucket = scanner_data.find_reports_bucket(session, reports_bucket, options["deployment"])
+    repeated = {
+        "--deployment": None if options["deployment"] == DEFAULT_DEPLOYMENT else options["deployment"],
+        "--profile": options["profile"],
+        "--role-arn": options["role_arn"],
+        "--reports-bucket": reports_bucket,
+    }
     return triage.explain_resource(
         session,
         stack,
@@ -84,6 +91,7 @@ def explain(
         stack_region=stack_region,
         settings=scanner_data.add_snapshots(session, settings, bucket),
         reports_bucket=bucket,
+        extra_options=[word for flag, value in repeated.items() if value for word in (flag, value)],
         who=who,
     )
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -12,6 +13,8 @@ from driftwarden.core.ignore_rules import parse_property_path
 from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path
 
 NOT_SELECTED: Final = "not selected"
+
+_CDK_HASH: Final = re.compile(r"[0-9A-F]{8}$")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,6 +36,15 @@ class ResourceSelector:
                 whole.add(name)
             selected[name] = (*selected.get(name, ()), *([parse_path_argument(path)] if colon else []))
         return cls(paths={name: () if name in whole else paths for name, paths in selected.items()})
+
+    def expand(self, logical_ids: Collection[str]) -> ResourceSelector:
+        """Complete the ids that lack their CDK hash. Raises UsageError if one is ambiguous."""
+        expanded: dict[str, tuple[Path, ...]] = {}
+        for name, paths in self.paths.items():
+            logical_id = expand_logical_id(name, logical_ids)
+            is_whole = not paths or expanded.get(logical_id) == ()
+            expanded[logical_id] = () if is_whole else (*expanded.get(logical_id, ()), *paths)
+        return ResourceSelector(paths=expanded)
 
     def __bool__(self) -> bool:
         return bool(self.paths)
@@ -87,6 +99,20 @@ class ResourceSelector:
 
 
 SELECT_ALL: Final = ResourceSelector()
+
+
+def expand_logical_id(name: str, logical_ids: Collection[str]) -> str:
+    """Return the logical id that is `name` plus a CDK hash, or `name` if it is exact or unknown.
+
+    Raises:
+        UsageError: Several logical ids match.
+    """
+    if name in logical_ids:
+        return name
+    matches = sorted(logical_id for logical_id in logical_ids if _CDK_HASH.sub("", logical_id) == name)
+    if len(matches) > 1:
+        raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")
+    return matches[0] if matches else name
 
 
 def _selects(prefix: Path, path: Path) -> bool:

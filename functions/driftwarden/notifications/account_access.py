@@ -85,7 +85,7 @@ class AccountAccessTracker:
         }
         reminder_note = "" if change == "resolved" else " This alert covers all of them and repeats daily."
         alert = Alert(
-            subject=f"[account] {account}: {summary}",
+            subject=f"{'INFO' if change == 'resolved' else 'ERROR'} [account] {account}: {summary}",
             text=f"Account {account}: {summary}.{reminder_note}\n\n{reason}",
             json=dumps(payload).decode(),
             attributes={"kind": "account", "account": account, "change": change},

@@ -75,7 +75,7 @@ def build_failure_alert(document: ScanReport, results: Mapping[str, DeliveryResu
             for name, result in results.items()
         ],
     }
-    subject = f"[undelivered] {region}: delivery to {names} failed for {stack}"
+    subject = f"WARNING [undelivered] {region}: delivery to {names} failed for {stack}"
     return Alert(
         subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH],
         text="\n".join(lines),

@@ -20,6 +20,7 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.compare.siblings.other_stacks import list_shared_properties
 from driftwarden.compare.template import mark_unknown_values
+from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
 from driftwarden.remediation.scope import limit_to_paths
@@ -126,8 +127,8 @@ def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterabl
     if missing:
         return (
             f"{', '.join(missing)} is recorded only as a mask or an unresolvable reference, and has no live "
-            "value to keep; deploy the stack (if the value comes from a custom resource, force that "
-            "resource to update first)"
+            f"value to keep; {DEPLOY_CHANGE} (if the value comes from a custom resource, force that "
+            "resource to update too)"
         )
     placeholder = find_new_placeholder(unwrap_secrets(value), live)
     return format_placeholder_refusal(key, placeholder) if placeholder else ""
@@ -137,7 +138,9 @@ def format_placeholder_refusal(key: str, placeholder: Placeholder) -> str:
     """Explain why a property that contains a placeholder is not written, without quoting its value."""
     path = format_path(placeholder.path)
     location = f"{key} (at {path})" if path else key
-    return f"{location} would be written with {placeholder.kind} in it instead of the value; deploy the stack"
+    return (
+        f"{location} would be written with {placeholder.kind} in it instead of the value; {RESTORE_BY_HAND}"
+    )
 
 
 class _BaselineMerger:

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.controllers import apply_controllers
+from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
@@ -41,9 +42,11 @@ from driftwarden.remediation.removal import plan_removal
 from driftwarden.remediation.risks import assess_risks
 from driftwarden.remediation.scope import list_written_paths, mask_path
 from driftwarden.remediation.shared_resources import list_conflict_warnings
+from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
 
@@ -104,7 +107,7 @@ def _refuse_snapshot_changes(stack_scan: StackScanDetails) -> Iterator[RefusedRe
     for result in stack_scan.results:
         changes = [change for change in result.finding.changes if change.path in result.snapshot_values]
         if changes:
-            physical_id = redactor.redact_text(result.record.physical_id)
+            physical_id = redactor.redact_text(result.finding.physical_id)
             entries = _build_entries(map(redactor.redact_change, changes))
             yield _build_refusal(
                 result.finding, physical_id, RefusalKind.UPDATE_NOT_SUPPORTED, reason, entries
@@ -127,10 +130,11 @@ def plan_resource(
     `finding` must have ignore rules and the selector applied. Its ignored changes are not reverted.
     """
     record, baseline, live = scan_result.record, scan_result.resolved_baseline, scan_result.live
-    physical_id = scanner.resolver.redactor.redact_text(record.physical_id)
+    physical_id = scanner.resolver.redactor.redact_text(mask_physical_id(record, scanner.state.records))
     if finding.outcome is Outcome.DELETED:
+        advice = format_deletion_advice(scanner.state.ref.name, record.resource_type)
         return _build_refusal(
-            finding, physical_id, RefusalKind.DELETED, "the resource was deleted; deploy the stack"
+            finding, physical_id, RefusalKind.DELETED, f"the resource was deleted. {advice}"
         )
     if finding.outcome is Outcome.NOT_COMPARED:
         return _build_refusal(finding, physical_id, RefusalKind.NOT_COMPARED, finding.reason)
@@ -147,7 +151,7 @@ def plan_resource(
         fault = log_internal_error(
             log, f"planning {record.logical_id} ({record.resource_type}) failed", error
         )
-        reason = f"a value has an unexpected shape ({fault}); deploy the stack again"
+        reason = f"a value has an unexpected shape ({fault}); {RESTORE_BY_HAND}"
         return _build_refusal(finding, physical_id, RefusalKind.REFUSED, reason)
 
 
@@ -248,7 +252,7 @@ class _ResourcePlanner:
         if self.desired.left_alone:
             return (
                 "only values that the template does not declare differ, and without an observed baseline "
-                "they cannot be distinguished from AWS defaults; deploy the stack to record one"
+                "they cannot be distinguished from AWS defaults; `cdkd state refresh-observed` records one"
             )
         if self.desired.kept:
             return "every drifted value is recorded as a mask or an unresolvable reference"

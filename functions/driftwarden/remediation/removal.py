@@ -35,6 +35,7 @@ from driftwarden.scan.additions import Addition
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
 
@@ -94,7 +95,7 @@ def plan_removal(
         removal = RemovableResource(
             logical_id=record.logical_id,
             type=record.resource_type,
-            physical_id=baseline.redactor.redact_text(record.physical_id),
+            physical_id=baseline.redactor.redact_text(mask_physical_id(record, scanner.state.records)),
             items=(PlannedRemoval(path="*", how="", cannot=reason, warnings=()),),
             live_digest="",
         )
@@ -179,7 +180,7 @@ class _RemovalPlanner:
         removal = RemovableResource(
             logical_id=self.record.logical_id,
             type=self.record.resource_type,
-            physical_id=redactor.redact_text(self.record.physical_id),
+            physical_id=redactor.redact_text(mask_physical_id(self.record, self.context.siblings)),
             items=tuple(items),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
@@ -244,7 +245,7 @@ class _RemovalPlanner:
         if is_unset(removed):
             return "AWS services wrote these tags"
         if isinstance(change.state, list) and change.state:
-            return "it is nested in a list element that the template declares; deploy the stack"
+            return "it is nested in a list element that the template declares; remove it by hand"
         if is_policy(try_parse_json(change.aws)) and _is_service_policy(try_parse_json(change.aws)):
             return "an AWS service wrote this policy"
         if prop.create_only:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import (
     StateUnreadable,
     UpdateFailed,
@@ -127,7 +128,7 @@ def format_unreadable_state(state: StackState) -> str:
     rows = ", ".join(row.logical_id for row in state.unreadable)
     return (
         f"The state of stack {state.ref.name} has entries that cannot be read ({rows}), so nothing was "
-        "accepted or reverted. Restore an earlier version of the state object, or deploy the stack again."
+        f"accepted or reverted. To repair it, {RESTORE_STATE}."
     )
 
 

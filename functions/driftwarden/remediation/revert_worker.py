@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import (
     DriftwardenError,
     ReadError,
@@ -105,7 +106,7 @@ class RevertWorker:
         finding = filter_finding(scanned.finding, self.scanner.state, self.settings)
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             status = RevertStatus.CHANGED if finding.outcome is Outcome.DELETED else RevertStatus.FAILED
-            deleted_reason = "the resource was deleted; deploy the stack"
+            deleted_reason = "the resource was deleted; a new plan shows how to recreate it"
             return job.build_result(
                 status,
                 deleted_reason
@@ -142,7 +143,7 @@ class RevertWorker:
         approved |= {mask_path(path, scanned.record, baseline) for path in removed}
         if mismatch := find_plan_mismatch(scanned.record, baseline, live, desired.values, approved):
             return job.build_result(
-                RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy"
+                RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
             )
         return self._remove_children(scanned, children, self._write(job, scanned, desired, removed))
 

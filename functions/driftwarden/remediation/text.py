@@ -21,8 +21,12 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.remaining import list_remaining_drift
 from driftwarden.remediation.revert_jobs import RevertResult
 from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.reports.next_steps import format_deletion_advice
 
-REPLACE_ADVICE: Final = "Deploy the stack with `cdkd deploy --replace`, or destroy it and deploy it again."
+REPLACE_ADVICE: Final = (
+    "If it cannot be restored by hand, change the property in the template and run `cdkd deploy --replace`, "
+    "which may recreate the resource without its data."
+)
 
 _MAX_NAMES: Final = 8
 _GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
@@ -110,8 +114,7 @@ def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
     for finding in plan.deleted:
         yield StyledLine(
             f"  - {_format_resource(finding.logical_id, finding.resource_type)}: deleted in AWS; "
-            f"its record is kept. "
-            "Deploy the stack to create it again",
+            f"its record is kept. {format_deletion_advice(plan.ref.name, finding.resource_type)}",
             "bad",
         )
 
@@ -170,7 +173,9 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
     uncertain = [f for f in report.findings if f.cause is not None]
     by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     if not uncertain and not by_design:
-        yield StyledLine(f"{format_stack(report.ref)}: No drift detected — nothing to {verb}.", "good")
+        has_ignored = any(finding.ignored for finding in report.findings)
+        verdict = "All differences are ignored or not selected" if has_ignored else "No drift detected"
+        yield StyledLine(f"{format_stack(report.ref)}: {verdict} — nothing to {verb}.", "good")
         return
     headline = f"Comparison INCOMPLETE — nothing to {verb}, and that is NOT a clean bill of health"
     yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")

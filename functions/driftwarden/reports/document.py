@@ -177,7 +177,7 @@ class ToolInfo(JsonModel):
 class ScannerInfo(JsonModel):
     """What a command needs in order to address the deployed scanner and repeat its scan.
 
-    `target` is the stack or fleet name that `driftwarden scan` accepts.
+    `target` is the stack name for `driftwarden scan`. It is empty for the scanner of a fleet.
     """
 
     deployment: str = DEFAULT_DEPLOYMENT

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -13,17 +14,14 @@ from driftwarden.resources.registry import get_declaration
 
 if TYPE_CHECKING:
     from driftwarden.reports.document import ScanReport, StateObject
+    from driftwarden.reports.formats.rows import FindingRow
 
-RESTORE_UNRECORDED: Final = (
-    "The state lacks the earlier value, so a revert cannot restore it. Restore it by hand, or change it in "
-    "the app (new code, for a function) and deploy; cdkd skips unchanged resources"
-)
 _PLAIN_PATH: Final = re.compile(r"[\w-]+(\.[\w-]+|\[\d+\])*", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
 class NextStep:
-    """An instruction without final punctuation, and the shell command that carries it out, if any."""
+    """An instruction without final punctuation, and the command or input that carries it out, if any."""
 
     text: str
     command: str = ""
@@ -54,20 +52,44 @@ class StackCommands:
         """Return the step that looks up a resource's changes in CloudTrail."""
         return NextStep(f"To see who changed {logical_id}", self._format("explain", logical_id, "--who"))
 
-    def build_revert_step(self, selector: str = "") -> NextStep:
-        """Return the step that reverts the findings that match an `--only` selector, or all of them."""
-        removal = () if self.ignores_undeclared else ("--remove-undeclared",)
-        return NextStep(
-            f"To undo {'this' if selector else 'the changes and additions'} (shows a plan and asks first)",
-            self._format_drift(selector, "--revert", *removal),
-        )
+    def build_history_step(self) -> NextStep:
+        """Return the step that lists the stack's tracked findings."""
+        return NextStep("To list the open findings", self._format("history"))
 
-    def build_accept_step(self, selector: str = "") -> NextStep:
-        """Return the step that accepts the findings that match an `--only` selector, or all of them."""
-        subject = "this, declare it" if selector else "all changes, declare them"
-        return NextStep(
-            f"To keep {subject} in the app and deploy, or run", self._format_drift(selector, "--accept")
+    def iter_remediation_steps(
+        self, findings: Sequence[FindingRow], selector: str = "", gate_steps: Iterable[NextStep] = ()
+    ) -> Iterator[NextStep]:
+        """Yield the ways to undo or keep the findings.
+
+        Args:
+            findings: Most severe first.
+            selector: The `--only` value that matches the findings, or "" for the whole stack.
+            gate_steps: How to request a revert. Included only if something can be reverted.
+        """
+        yield from _iter_deletion_steps(
+            self.ref.name, [item.resource_type for item in findings if not item.path]
         )
+        changes = [item for item in findings if item.path]
+        unrecorded = [item for item in changes if item.is_unrecorded]
+        subject = "this drift" if selector else "all changes in the stack"
+        if len(unrecorded) < len(changes):
+            yield from gate_steps
+            removal = () if self.ignores_undeclared else ("--remove-undeclared",)
+            revert = self._format_drift(selector, "--revert", *removal)
+            yield NextStep(f"To undo {subject} (shows a plan and asks first)", revert)
+        if unrecorded:
+            first, *rest = unrecorded
+            more = f" and {len(rest):,} more" if rest else ""
+            yield NextStep(
+                f"A revert cannot restore {first.logical_id} {first.path}{more}, because the state lacks the "
+                "earlier value. Restore it by hand, or change it in the app (new code, for a function) and "
+                "deploy"
+            )
+        if changes:
+            yield NextStep(
+                f"To keep {subject}, update the app and deploy, or run",
+                self._format_drift(selector, "--accept"),
+            )
 
     def _format_drift(self, selector: str, *action: str) -> str:
         undeclared = ("--undeclared", "ignore") if self.ignores_undeclared else ()
@@ -107,23 +129,24 @@ def format_selector(logical_id: str, path: str) -> str:
     return f"{logical_id}:{path}"
 
 
-def list_recovery_steps(resource_type: str) -> list[NextStep]:
-    """List the service's own ways to recover a deleted resource or its data."""
-    declaration = get_declaration(resource_type)
-    if declaration and declaration.undelete:
-        return [NextStep(f"First try to recover the {resource_type} itself with {declaration.undelete}")]
-    if declaration and declaration.restore:
-        return [NextStep(f"To recover the data of the {resource_type}, use {declaration.restore}")]
-    return []
+def _iter_deletion_steps(stack: str, resource_types: Sequence[str]) -> Iterator[NextStep]:
+    """Yield each service's own way to recover the resource or its data, then how to recreate it."""
+    for declaration in filter(None, map(get_declaration, dict.fromkeys(resource_types))):
+        if declaration.undelete:
+            yield NextStep(f"First try to recover the {declaration.name} with {declaration.undelete}")
+        if declaration.restore:
+            yield NextStep(f"To recover the data of the {declaration.name}, use {declaration.restore}")
+    if resource_types:
+        yield _build_recreate_step(stack)
 
 
-def build_recreate_step(stack: str) -> NextStep:
+def _build_recreate_step(stack: str) -> NextStep:
     """Return the step that recreates a deleted resource. The state does not record construct paths."""
     if "~" in stack:
         # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
         return NextStep(
-            "To recreate a deleted resource of a nested stack, remove it from the app and deploy, then add it "
-            "back and deploy. Its data does not come back"
+            "To recreate a deleted resource of a nested stack, remove it from the app and deploy, then add "
+            "it back and deploy. Its data does not come back"
         )
     return NextStep(
         "A deploy alone does not recreate a deleted resource. In the CDK app, run "
@@ -132,6 +155,6 @@ def build_recreate_step(stack: str) -> NextStep:
     )
 
 
-def list_deletion_steps(stack: str, resource_type: str) -> tuple[NextStep, ...]:
-    """List the steps for one deleted resource, recovery first."""
-    return (*list_recovery_steps(resource_type), build_recreate_step(stack))
+def format_deletion_advice(stack: str, resource_type: str) -> str:
+    """Return the steps for one deleted resource as a paragraph."""
+    return " ".join(map(str, _iter_deletion_steps(stack, [resource_type])))

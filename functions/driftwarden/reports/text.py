@@ -82,6 +82,8 @@ def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
         yield StyledLine(f"  ~ {_format_resource(finding)}", "bad")
     else:
         yield StyledLine(f"  + {_format_resource(finding)}: values that the template never declared", "warn")
+    if finding.physical_id:
+        yield StyledLine(f"      physical id: {_escape(finding.physical_id)}", "dim")
     undeclared = set(map(id, finding.appeared)) if finding.changes else set()
     snapshot_times = {
         snapshot_change.path: snapshot_change.since for snapshot_change in finding.snapshot_changes
@@ -212,12 +214,16 @@ def _format_summary(report: StackReport) -> StyledLine:
             f"⚠ {_format_stack(report)}: {count} with findings that --strict counts as drift — {coverage}",
             "warn",
         )
+    ignored = [item for finding in report.findings for item in finding.ignored]
+    verdict = (
+        f"no drift apart from {_format_count(ignored, 'ignored change')}" if ignored else "no drift detected"
+    )
     if any(f.outcome is Outcome.CLEAN or _is_partly_compared(f) for f in report.findings):
         complete = not any(
             _is_partly_compared(f) or f.cause or f.outcome is Outcome.NOT_SUPPORTED for f in report.findings
         )
         glyph, style = ("✓", "good") if complete else ("⚠", "warn")
-        return StyledLine(f"{glyph} {_format_stack(report)}: no drift detected — {coverage}", style)  # type: ignore[arg-type]
+        return StyledLine(f"{glyph} {_format_stack(report)}: {verdict} — {coverage}", style)  # type: ignore[arg-type]
     return StyledLine(
         f"⚠ {_format_stack(report)}: no drift detected, but NOTHING was compared — {coverage}", "warn"
     )

@@ -15,6 +15,7 @@ from driftwarden.aws.denials import (
     advise_on_denied_write,
     find_denied_action,
 )
+from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.schema import SchemaPath, get_schema
@@ -67,7 +68,7 @@ def apply_rebased_patch(update: ResourceUpdate) -> None:
     if schema is None or write_only:
         names = ", ".join(dict.fromkeys(write_only)) or "its properties"
         raise UpdateNotSupported(
-            f"Cloud Control would lose {names}, which cannot be read back; deploy the stack",
+            f"Cloud Control would lose {names}, which cannot be read back; {RESTORE_BY_HAND}",
             operation=f"{SERVICE}:UpdateResource",
         )
     identifier = _build_identifier(update, schema.identifier)

@@ -12,6 +12,7 @@ from driftwarden.aws.denials import (
 )
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.compare.unreturned import find_unreturned
+from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
@@ -130,7 +131,7 @@ class ResourceScanner:
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
         if record.baseline_refused:
-            reason = "an import refused to capture a baseline; deploy the stack to record one"
+            reason = f"an import refused to capture a baseline; to record one, {DEPLOY_CHANGE}"
             return _build_uncompared_result(
                 _build_not_compared_finding(record, NotComparedCause.BASELINE_REFUSED, reason), record
             )

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
@@ -204,7 +205,7 @@ class _PropertyResolver:
     def _mark_unwritable(self, path: Path) -> None:
         name = str(path[0]) if path else ""
         if name in self._substituted.documents:
-            self.unwritable[name] = f"{name} needs a value that the state does not contain; deploy the stack"
+            self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
 
     def _check_missing_substitution(self, raw: str, path: Path) -> bool:
         """Return whether the text uses a substitution with no recorded value, and record the problem."""
@@ -212,8 +213,8 @@ class _PropertyResolver:
         if pattern is None or not pattern.search(raw):
             return False
         reason = (
-            f"{path[0]} needs a substitution that is missing or masked in the state: deploy the "
-            "stack to compare the whole document"
+            f"{path[0]} needs a substitution that is missing or masked in the state, so the "
+            "document is only partly compared"
         )
         self.problems[UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason)] = None
         return True

@@ -37,13 +37,16 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
     """
     normalized = _normalize_path(path)
     if any(_is_overlapping(normalized, secret_path) for secret_path in find_secret_paths(record)):
-        return "the state has a secret reference or a mask at this path; use --revert, or deploy"
+        return (
+            "the state has a secret reference or a mask at this path; use --revert, or change the "
+            "reference in the template and deploy"
+        )
     if redactor.redact_path(path) != path:
         return "a key in the path contains a secret; put a reference into the template and deploy"
     if value is ABSENT:
         return ""
     if find_new_placeholder({path[-1]: value} if path else value, {path[-1]: current} if path else current):
-        return "the value in AWS looks like a mask or a reference; deploy the stack"
+        return "the value in AWS looks like a mask or a reference; use --revert"
     masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
     if masked != value or redactor.redact(value) != value:
         return "the value in AWS may be a secret; put a reference into the template and deploy"

@@ -37,7 +37,7 @@ UNKNOWN_REGION: Final = "unknown"
 RESOURCES_MAP: Final = "(resources map)"
 """The logical id under which a `resources` value that is not an object is reported."""
 
-_REPAIR_HINT: Final = "Restore an earlier version of the object, or deploy the stack again."
+_REPAIR_HINT: Final = "Restore an earlier version of the object from the S3 version history."
 _VERSION_11_FIELDS: Final = ("noEchoLeaves", "noEchoAttributeNames")
 
 _MAX_PLAUSIBLE_VERSION: Final = 1000

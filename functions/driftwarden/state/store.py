@@ -308,7 +308,7 @@ class StateStore:
             raise StateUnreadable(
                 f"The state of stack {format_stack_name(ref)} is a legacy record that names no region, "
                 f"so its "
-                "resources cannot be located. Deploy the stack once to migrate the record."
+                "resources cannot be located. cdkd migrates the record when you next deploy a change."
             )
         if region != ref.region:
             raise self._build_not_found_error(ref)
@@ -318,7 +318,8 @@ class StateStore:
         uri = format_s3_uri(self.bucket.name, self._keys.build_state_key(ref))
         return StateNotFound(
             f"There is no state for stack {format_stack_name(ref)} ({uri}). "
-            "Check the name, the region, the bucket and the prefix, or deploy the stack."
+            "Check the name, the region, the bucket and the prefix. If the state was deleted by mistake, "
+            "restore its previous S3 version."
         )
 
     def _build_origin(self, stored: StateObject) -> StateOrigin:

@@ -126,7 +126,7 @@ class TestExplain:
             "+/- VisibilityTimeout: 60 -> 77",
             "medium: behaviour may differ [G5]",
             "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
-            "driftwarden drift Shop --stack-region us-east-1 --accept",
+            "driftwarden drift Shop --strict --accept --only Queue --stack-region us-east-1",
             "driftwarden explain Shop Queue --who",
         ):
             assert expected in result.out
@@ -177,7 +177,7 @@ class TestExplain:
         put_state(
             "Shop", {"Queue": build_queue_state("https://sqs.us-east-1.amazonaws.com/123456789012/gone")}
         )
-        assert "Deploy the stack again" in run("explain", "Shop", "Queue").out
+        assert "cdkd orphan Shop/" in run("explain", "Shop", "Queue").out
 
     def test_unknown_resource_gets_suggestion(self, run: CliRunner) -> None:
         result = run("explain", "Shop", "Quue")

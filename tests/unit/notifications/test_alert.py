@@ -71,7 +71,7 @@ class TestDrift:
         )
 
     def test_subject_includes_counts(self, notification: Alert) -> None:
-        assert notification.subject == "[drift] Shop us-east-1: 1 drifted, 1 deleted"
+        assert notification.subject == "WARNING [drift] Shop us-east-1: 1 drifted, 1 deleted"
 
     def test_the_attributes_serve_filter_policies(self, notification: Alert) -> None:
         assert notification.attributes == {
@@ -90,7 +90,6 @@ class TestDrift:
             "  Bucket (AWS::S3::Bucket)",
             '    VersioningConfiguration.Status: "Enabled" -> "Suspended"',
             "  Table (AWS::SNS::Topic)",
-            "  - To recreate a deleted resource, deploy the stack again.",
             "  s3://reports/reports/111122223333/us-east-1/Shop/x.json",
             "  https://eu-west-1.console.aws.amazon.com/s3/object/reports?region=eu-west-1"
             "&prefix=reports%2F111122223333%2Fus-east-1%2FShop%2Fx.json",
@@ -100,9 +99,9 @@ class TestDrift:
         assert line in notification.text.splitlines()
 
     def test_next_steps_offer_accept_and_revert(self, notification: Alert) -> None:
-        assert "driftwarden drift Shop --stack-region us-east-1 --accept" in notification.text
-        assert "driftwarden drift Shop --stack-region us-east-1 --revert" in notification.text
-        assert '{"stack": "Shop", "region": "us-east-1", "reason": "why"}' in notification.text
+        assert "driftwarden drift Shop --strict --accept --stack-region us-east-1" in notification.text
+        assert "driftwarden drift Shop --strict --revert --remove-undeclared" in notification.text
+        assert "cdkd orphan Shop/CONSTRUCT_PATH" in notification.text
 
     def test_json_body_is_compact(self, notification: Alert) -> None:
         payload = json.loads(notification.json)
@@ -144,7 +143,7 @@ class TestIncomplete:
         return _require_alert(document(failed, finding(Outcome.CLEAN, "C")))
 
     def test_kind_is_incomplete(self, notification: Alert) -> None:
-        assert notification.subject == "[incomplete] Shop us-east-1: 1 not compared"
+        assert notification.subject == "WARNING [incomplete] Shop us-east-1: 1 not compared"
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("incomplete", "2")
 
     def test_names_permission_and_warns_of_possible_drift(self, notification: Alert) -> None:
@@ -162,7 +161,8 @@ class TestIncomplete:
         self, document: Factory, finding: Factory, cause: NotComparedCause
     ) -> None:
         notification = _require_alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
-        assert len(json.loads(notification.json)["nextSteps"]) == 1
+        fix, rescan = json.loads(notification.json)["nextSteps"]
+        assert (fix[-1], rescan) == (".", "The next scheduled scan checks the stack again.")
 
 
 class TestFailed:
@@ -173,7 +173,7 @@ class TestFailed:
         return _require_alert(failure_report(StateNotFound("There is no state for Shop. Deploy it first.")))
 
     def test_the_subject_names_the_error(self, notification: Alert) -> None:
-        assert notification.subject == "[failed] Shop us-east-1: StateNotFound"
+        assert notification.subject == "ERROR [failed] Shop us-east-1: StateNotFound"
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("failed", "1")
 
     def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:

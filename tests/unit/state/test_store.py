@@ -136,7 +136,7 @@ class TestLoading:
         self, store: StateStore, put: Any, region: str
     ) -> None:
         put(LEGACY_KEY)
-        with pytest.raises(StateUnreadable, match="Deploy the stack once to migrate"):
+        with pytest.raises(StateUnreadable, match="cdkd migrates the record"):
             store.load(StackRef("Shop", region))
 
     def test_the_key_of_the_current_layout_wins(self, store: StateStore, put: Any) -> None:

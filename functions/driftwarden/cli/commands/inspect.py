@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.commands.session import CommandSession, list_logical_ids
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import RuleTrace, explain_differences, record_rule_matches
 from driftwarden.compare.ownership import explain_ownership
@@ -19,6 +19,7 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
+from driftwarden.core.selector import expand_logical_id
 from driftwarden.remediation.permissions import (
     CLOUD_CONTROL_READ,
     CLOUD_CONTROL_WRITES,
@@ -87,7 +88,9 @@ def print_rule_traces(
     with record_rule_matches() as applied_rules:
         result = rescan_resource(scanner, record, settings)
         if result.resolved_baseline is None or result.live is None:
-            raise ReadError(f"{logical_id} of {stack} was not compared: {result.finding.reason}")
+            raise ReadError(
+                f"{logical_id} of {stack} was not compared: {result.finding.reason or result.finding.outcome}"
+            )
         changes = (*result.finding.changes, *result.finding.appeared)
         traces = [
             *explain_differences(
@@ -177,14 +180,15 @@ def _print_permission_notes(session: CommandSession, states: list[StackState]) -
 
 
 def get_readable_resource(state: StackState, logical_id: str) -> ResourceState:
-    """Look up a resource that can be read from AWS.
+    """Look up a resource that can be read from AWS. The CDK hash of its logical id is optional.
 
     Raises:
         StateUnreadable: Its state entry is malformed.
-        UsageError: The stack has no such logical id.
+        UsageError: The stack has no such logical id, or it is ambiguous.
         ReadError: Its type is never read, for example a custom resource.
     """
     stack = state.ref.name
+    logical_id = expand_logical_id(logical_id, list_logical_ids(state))
     record = state.records.get(logical_id)
     if record is None:
         for row in state.unreadable:

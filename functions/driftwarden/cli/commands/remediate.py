@@ -11,7 +11,7 @@ from driftwarden.cli.commands.session import (
     FAILED,
     CommandSession,
     StackSelection,
-    filter_by_selector,
+    apply_selector,
     load_states,
     resolve_stack_refs,
     warn_unmatched_paths,
@@ -62,7 +62,8 @@ def remediate_stacks(
     An error in one stack fails the run; the other stacks are still processed.
     """
     refs = resolve_stack_refs(session, selection)
-    loaded = filter_by_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
+    only, loaded = apply_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
+    settings = replace(settings, only=only)
     states = [stack for stack in loaded if isinstance(stack, StackState)]
     with session.out.show_progress("reading") as progress:
         scanned = scan_with_details(

@@ -11,7 +11,7 @@ from typing import Final
 from driftwarden.cli.commands.session import (
     MAX_CONCURRENT_LOADS,
     CommandSession,
-    filter_by_selector,
+    apply_selector,
     load_states,
 )
 from driftwarden.cli.concurrency import chain_concurrently
@@ -80,9 +80,9 @@ def scan_accounts(
 def _scan_account(stacks: AccountStacks, tracker: _ProgressTracker) -> Iterator[StackScanResult]:
     session = stacks.session
     for loaded in _load_batches(stacks, raise_errors=tracker.selected_count == 1):
-        batch = filter_by_selector(stacks.settings.only, loaded)
+        only, batch = apply_selector(stacks.settings.only, loaded)
         # With a single batch, the scan itself can report unused ignore rules.
-        settings = stacks.settings
+        settings = replace(stacks.settings, only=only)
         if len(loaded) == tracker.selected_count:
             settings = replace(settings, rule_use=None)
         states = [stack for stack in batch if isinstance(stack, StackState)]

@@ -17,6 +17,7 @@ from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets import Redactor
+from driftwarden.state.selection import suggest_names
 from driftwarden.state.store import StateStore
 
 FAILED: Final = 1
@@ -76,25 +77,32 @@ def load_states(
         return list(pool.map(load_one, refs))
 
 
-def filter_by_selector(
+def apply_selector(
     only: ResourceSelector, loaded: list[StackState | StackReport]
-) -> list[StackState | StackReport]:
-    """Keep the stacks that contain a resource selected by `--only`, and those with unreadable state.
+) -> tuple[ResourceSelector, list[StackState | StackReport]]:
+    """Match `--only` against the loaded stacks.
+
+    Returns:
+        The selector with full logical ids, and the stacks that have a selected resource or unreadable state.
 
     Raises:
-        UsageError: A selected logical id exists in none of the stacks.
+        UsageError: A selected logical id is ambiguous, or exists in none of the stacks.
     """
-    names = [_list_logical_ids(stack) if isinstance(stack, StackState) else set() for stack in loaded]
-    if unknown := sorted(only.paths.keys() - set[str]().union(*names)):
-        raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}.")
-    return [
+    names = [list_logical_ids(stack) if isinstance(stack, StackState) else set() for stack in loaded]
+    known = set[str]().union(*names)
+    only = only.expand(known)
+    if unknown := sorted(only.paths.keys() - known):
+        hint = suggest_names(unknown[0], sorted(known), "They record")
+        raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}. {hint}")
+    return only, [
         stack
         for stack, logical_ids in zip(loaded, names, strict=True)
         if not only or isinstance(stack, StackReport) or logical_ids & only.paths.keys()
     ]
 
 
-def _list_logical_ids(state: StackState) -> set[str]:
+def list_logical_ids(state: StackState) -> set[str]:
+    """Return a stack's logical ids, including those of malformed records."""
     return {*state.records, *(row.logical_id for row in state.unreadable)}
 
 
@@ -103,7 +111,8 @@ def warn_unmatched_paths(
 ) -> None:
     """Warn about `--only` paths that match no difference."""
     for report in reports:
-        for text in only.describe_unmatched(report.findings):
+        expanded = only.expand({finding.logical_id for finding in report.findings})
+        for text in expanded.describe_unmatched(report.findings):
             session.out.warn(f"--only: {text}")
 
 

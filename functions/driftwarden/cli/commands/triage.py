@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from driftwarden.cli.commands.inspect import get_readable_resource, load_single_stack
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.model import Finding, Outcome, ResourceState, StackId, StackRef, StackReport
+from driftwarden.core.model import Finding, Outcome, StackId, StackRef, StackReport
+from driftwarden.reports.formats.rows import ReportView
 from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.history.text import format_finding_status, format_history
+from driftwarden.reports.next_steps import NextStep, StackCommands, list_state_options
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.text import format_report
 from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
+from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.secrets.physical_ids import mask_physical_id
 
 
 def print_history(
@@ -40,11 +44,13 @@ def explain_resource(
     stack_region: str | None,
     settings: ScanSettings,
     reports_bucket: ReportBucket | None,
+    extra_options: Sequence[str],
     who: bool = False,
 ) -> int:
     """Scan one resource and print its drift, history and suggested next steps.
 
-    With `who`, also search CloudTrail for the caller who made the change.
+    With `who`, also search CloudTrail for the caller who made the change. `extra_options` are
+    repeated in the suggested commands.
     """
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)
@@ -64,7 +70,11 @@ def explain_resource(
             since=_parse_deploy_time(state.origin.last_modified),
             now=datetime.now(UTC),
         )
-    session.out.print_lines(_format_explanation(report, record, stack_history, lookup))
+    options = (*list_state_options(state.ref, state.origin, session.clients.account_id), *extra_options)
+    steps = _suggest_next_steps(report, StackCommands(state.ref, options), stack_history, attributed=who)
+    physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
+    session.out.print_lines(_format_explanation(report, physical_id, stack_history, lookup))
+    session.out.print_lines([StyledLine("  NEXT STEP"), *(StyledLine(f"    - {step}") for step in steps)])
     return 0
 
 
@@ -97,15 +107,17 @@ def _format_attribution(lookup: LookupResult) -> Iterator[StyledLine]:
 
 def _format_explanation(
     report: StackReport,
-    record: ResourceState,
+    physical_id: str,
     stack_history: FindingHistory | None,
     lookup: LookupResult | None,
 ) -> Iterator[StyledLine]:
     (finding,) = report.findings
-    *details, _ = format_report(report)
+    *details, _ = format_report(replace(report, findings=(replace(finding, physical_id=""),)))
     target = f"{report.ref.name} ({report.ref.region})"
-    yield StyledLine(f"{record.logical_id} ({record.resource_type}) in {target}", "title")
-    yield StyledLine(f"  physical id: {record.physical_id}", "dim")
+    yield StyledLine(f"{finding.logical_id} ({finding.resource_type}) in {target}", "title")
+    yield StyledLine(f"  physical id: {physical_id}", "dim")
+    if finding.console_url:
+        yield StyledLine(f"  console: {finding.console_url}", "dim")
     yield from details[1:]
     if not details:
         yield StyledLine("  no drift: all comparable properties match the state", "good")
@@ -113,7 +125,7 @@ def _format_explanation(
         yield from _format_attribution(lookup)
     if stack_history is not None:
         tracked_findings = [
-            tracked for tracked in stack_history.findings if tracked.logical_id == record.logical_id
+            tracked for tracked in stack_history.findings if tracked.logical_id == finding.logical_id
         ]
         yield StyledLine("  HISTORY")
         yield from (
@@ -122,30 +134,30 @@ def _format_explanation(
         )
         if not tracked_findings:
             yield StyledLine("    no earlier findings for this resource", "dim")
-    yield StyledLine("  NEXT STEP")
-    yield from (
-        StyledLine(f"    - {step}")
-        for step in _suggest_next_steps(report, finding, record, attributed=lookup is not None)
-    )
 
 
 def _suggest_next_steps(
-    report: StackReport, finding: Finding, record: ResourceState, *, attributed: bool
-) -> Iterator[str]:
-    command = (
-        f"driftwarden drift {shlex.quote(report.ref.name)} --stack-region {shlex.quote(report.ref.region)}"
-    )
-    if finding.outcome is Outcome.DELETED:
-        yield "Deploy the stack again to recreate the resource."
-    if not attributed and (finding.changes or finding.appeared or finding.outcome is Outcome.DELETED):
-        target = f"{shlex.quote(report.ref.name)} {shlex.quote(record.logical_id)}"
-        yield f"Find out who made the change: driftwarden explain {target} --who"
-    if finding.changes:
-        yield f"To keep the change, add it to the template and deploy, or run: {command} --accept --strict"
-        yield f"To undo the change, preview the revert: {command} --revert --dry-run --strict"
+    report: StackReport, commands: StackCommands, history: FindingHistory | None, *, attributed: bool
+) -> Iterator[NextStep]:
+    (finding,) = report.findings
+    rows = ReportView.from_stack_report(report, "", datetime.now(UTC)).rows
+    if rows and not attributed:
+        yield commands.build_explain_step(finding.logical_id)
+    yield from commands.iter_remediation_steps(rows, finding.logical_id)
     if finding.cause is not None:
-        yield f"Not fully compared ({finding.cause.value}): {finding.reason or 'scan again'}"
+        yield NextStep(
+            f"Not fully compared ({finding.cause.value}): {finding.reason.rstrip('.') or 'scan again'}"
+        )
     if finding.outcome is Outcome.NOT_SUPPORTED:
-        yield "This resource type is not supported. Check it in the AWS console."
-    if finding.outcome is Outcome.CLEAN and not finding.appeared:
-        yield "No action is needed."
+        yield NextStep("This resource type is not supported. Check it in the AWS console")
+    if finding.outcome is Outcome.CLEAN and not rows:
+        yield NextStep(_explain_clean_result(finding, history))
+
+
+def _explain_clean_result(finding: Finding, history: FindingHistory | None) -> str:
+    """Say that no action is needed only if the scanner, which may see more, agrees."""
+    if history is None or not history.updated_at:
+        return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
+    if any(tracked.logical_id == finding.logical_id for tracked in history.open_findings):
+        return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
+    return "No action is needed"

@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import json
-import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_STATE, format_cli_command
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.model import NotComparedCause
 from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.reports.formats.rows import FindingRow, ReportView
+from driftwarden.reports.next_steps import (
+    NextStep,
+    StackCommands,
+)
 
 _ADVICE_BY_CAUSE: Final = {
     NotComparedCause.READ_FAILED: "Failed reads: apply the fix that is listed with the resource; "
     "after throttling or a timeout, scan again.",
     NotComparedCause.REFUSED: "Unresolved secret references: apply the fix that is listed with the "
     "resource, or write the reference as a full ARN, which includes its region.",
-    NotComparedCause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
-    NotComparedCause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, "
-    "or restore an earlier ",
+    NotComparedCause.BASELINE_REFUSED: f"For each resource without a baseline, {DEPLOY_CHANGE}.",
+    NotComparedCause.UNREADABLE_RECORD: f"Malformed state records: {RESTORE_STATE}.",
 }
 _REVIEW_RULES: Final = (
     "Confirm that the rules in _driftwarden/ignore.toml in the state bucket are intended, "
@@ -37,12 +41,14 @@ def explain_outcome(document: ScanReport) -> str:
     """Summarize the scan outcome and any coverage gaps in one or two sentences."""
     if document.error:
         return "The scan did not finish, so the drift status of this stack is unknown."
+    if document.level and not (document.summary.drifted or document.summary.deleted):
+        return "Values were added outside the template. This scanner does not count them as drift."
     if document.exit_status == CLEAN and document.is_partial:
-        return "Drift is resolved on the scanned resources. The rest of the stack was not scanned."
+        return "The scanned resources have no drift. The rest of the stack was not scanned."
     if document.exit_status == CLEAN:
-        return "Drift is resolved. All supported resources were compared."
+        return "The stack has no drift. All supported resources were compared."
     if document.summary.drifted or document.summary.deleted:
-        text = "Live resources were changed outside a deployment and no longer match the recorded state."
+        text = "Resources were changed outside a deployment. Deploying the same template does not undo that."
         if _has_only_unseen_mismatches(document):
             text = "Live resources differ from the template. cdkd may have failed to apply these values."
         if document.summary.not_compared:
@@ -63,16 +69,29 @@ def _has_only_unseen_mismatches(document: ScanReport) -> bool:
 
 
 def list_next_steps(document: ScanReport) -> list[str]:
-    """List the recommended actions, most useful first. Names in commands are shell-quoted."""
-    if document.error:
+    """List the recommended actions, most useful first. A Driftwarden command always ends its step."""
+    view = ReportView.from_scan_report(document)
+    if view is None:
         return [
             "Fix the error shown above.",
             f"For details, search the scanner's log for {document.scan_id}.",
-            "Scan again: run the stack's schedule target once, or wait for the next scheduled scan.",
+            str(_build_rescan_step(document)),
         ]
+    steps = [*map(str, _iter_drift_steps(document, view.rows)), *_list_coverage_steps(document)]
     if document.exit_status == CLEAN:
-        return ["No action is needed."]
-    return [*_list_drift_steps(document), *_list_coverage_steps(document)]
+        return steps or ["No action is needed."]
+    return [*steps, str(_build_rescan_step(document))]
+
+
+def describe_credentials(document: ScanReport) -> str:
+    """Say which account and region the commands need. Return "" if the scanner is unknown."""
+    scanner = document.scanner
+    if scanner is None:
+        return ""
+    text = f"Run the commands in account {scanner.account} with AWS_REGION={scanner.region}."
+    if scanner.account != document.account:
+        text += f" For `drift` and `explain`, use account {document.account} instead."
+    return text
 
 
 def list_notice_steps(notices: Iterable[Notice]) -> list[str]:
@@ -80,23 +99,32 @@ def list_notice_steps(notices: Iterable[Notice]) -> list[str]:
     return list(dict.fromkeys(_ADVICE_BY_NOTICE[notice.kind] for notice in notices))
 
 
-def _list_drift_steps(document: ScanReport) -> list[str]:
-    steps = []
-    if document.summary.drifted:
-        command = (
-            f"driftwarden drift {shlex.quote(document.stack)} --stack-region {shlex.quote(document.region)}"
-        )
-        revert_input = json.dumps({"stack": document.stack, "region": document.region, "reason": "why"})
-        steps = [
-            "Open the full report and find out who made the change (CloudTrail, by resource name).",
-            f"To keep the change, add it to the template and deploy, or record it: "
-            f"{command} --accept --strict",
-            "To undo the change, request a revert by starting the `revert` state machine "
-            f"with {revert_input}, or revert it yourself: {command} --revert --strict",
-        ]
-    if document.summary.deleted:
-        steps.append("To recreate a deleted resource, deploy the stack again.")
-    return steps
+def _iter_drift_steps(document: ScanReport, rows: Sequence[FindingRow]) -> Iterator[NextStep]:
+    commands = StackCommands.from_scan_report(document)
+    if rows:
+        yield commands.build_explain_step(rows[0].logical_id)
+    yield from commands.iter_remediation_steps(rows, gate_steps=_iter_gate_steps(document))
+
+
+def _iter_gate_steps(document: ScanReport) -> Iterator[NextStep]:
+    if document.scanner is None or not document.scanner.has_gate:
+        return
+    stack, region, reason = document.stack, document.region, "undo drift"
+    arguments = ("revert", "request", stack, "--stack-region", region, "--reason", reason)
+    yield NextStep(
+        "To ask an approver for a revert", format_cli_command(document.scanner.deployment, *arguments)
+    )
+    yield NextStep(
+        "To ask without the CLI, start the `revert` state machine with",
+        json.dumps({"stack": stack, "region": region, "reason": reason}),
+    )
+
+
+def _build_rescan_step(document: ScanReport) -> NextStep:
+    scanner = document.scanner
+    if scanner is None or not scanner.target:
+        return NextStep("The next scheduled scan checks the stack again")
+    return NextStep("To scan again now", format_cli_command(scanner.deployment, "scan", scanner.target))
 
 
 def _list_coverage_steps(document: ScanReport) -> list[str]:

@@ -9,11 +9,17 @@ from typing import Any, Final, Literal, TypeAlias
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.notifications.alert.advice import explain_outcome, list_next_steps, list_notice_steps
+from driftwarden.notifications.alert.advice import (
+    describe_credentials,
+    explain_outcome,
+    list_next_steps,
+    list_notice_steps,
+)
 from driftwarden.notifications.alert.severities import SeverityIndex
-from driftwarden.reports.document import ChangeEntry, ResourceEntry, ScanReport
+from driftwarden.reports.document import ChangeEntry, IdentifierEntry, ResourceEntry, ScanReport
 from driftwarden.reports.history.alert_policy import AlertableChanges
 from driftwarden.reports.history.model import FindingState, TrackedFinding
+from driftwarden.reports.next_steps import StackCommands
 from driftwarden.reports.storage.location import ReportLocation
 
 AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved", "notice"]
@@ -106,11 +112,14 @@ def _build_advice_fields(document: ScanReport, context: AlertContext) -> dict[st
     meaning, steps = explain_outcome(document), list_next_steps(document)
     if document.exit_status == CLEAN and (context.unverified_findings or context.unscanned_findings):
         steps = ["Check the findings that are still open; this scan could not show that they ended."]
+        steps.append(str(StackCommands.from_scan_report(document).build_history_step()))
         if context.unverified_findings or notices:
             meaning = "The scan reported no drift, but earlier findings are still open."
     elif document.exit_status == CLEAN and notices:
         meaning, steps = "The scan reported no drift, but the notices above need a review.", []
     steps += list_notice_steps(notices)
+    if any(": driftwarden " in step for step in steps) and (credentials := describe_credentials(document)):
+        steps.append(credentials)
     return {"meaning": meaning, "nextSteps": [shorten(step, 2 * _MAX_TEXT_LENGTH) for step in steps]}
 
 
@@ -236,6 +245,9 @@ def _build_finding_lists(document: ScanReport, limit: int) -> tuple[dict[str, An
             for entry in not_compared[:limit]
         ],
     }
+    identifiers = {entry.logical_id: _build_identifier_fields(entry) for entry in report.resources}
+    for fields in (*lists["changes"], *lists["deleted"], *lists["notCompared"]):
+        fields.update(identifiers.get(fields["logicalId"], {}))
     if report.partly_compared:
         lists["partlyCompared"] = [
             {
@@ -271,6 +283,12 @@ def _build_resource_fields(entry: ResourceEntry) -> dict[str, str]:
         "logicalId": shorten(entry.logical_id, _MAX_NAME_LENGTH),
         "type": shorten(entry.type, _MAX_NAME_LENGTH),
     }
+
+
+def _build_identifier_fields(entry: IdentifierEntry) -> dict[str, str]:
+    # A truncated link would be broken.
+    link = {"consoleUrl": entry.console_url} if 0 < len(entry.console_url) <= _MAX_TEXT_LENGTH else {}
+    return {"physicalId": shorten(entry.physical_id, _MAX_NAME_LENGTH), **link}
 
 
 def _build_change_fields(change: ChangeEntry) -> dict[str, Any]:

@@ -19,6 +19,8 @@ MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes, which includes message attributes."""
 MAX_SUBJECT_LENGTH: Final = 100
 _LIST_LIMITS: Final = (60, 20, 5, 0)
+_LEVEL_BY_KIND: Final = {"failed": "error", "resolved": "info"}
+"""Starts the subject of an alert that has no finding with a severity."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,11 +84,12 @@ def _build_from_payload(payload: dict[str, Any]) -> Alert:
 
 
 def _format_subject(payload: dict[str, Any]) -> str:
-    """Format `[drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
+    """Format `HIGH [drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
     summary = payload["error"]["class"] if "error" in payload else format_counts(payload["summary"])
     summary = summary or format_clean_summary(payload)
     tail = f" {payload['region']}: {summary}" + (" (unchanged)" if payload["repeat"] else "")
-    head = f"[{payload['kind']}] "
+    level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
+    head = f"{level.upper()} [{payload['kind']}] "
     stack, tail = _to_ascii(payload["stack"]), _to_ascii(tail)
     available = max(MAX_SUBJECT_LENGTH - len(head) - len(tail), 0)
     if len(stack) > available:

@@ -89,14 +89,21 @@ def _format_partial_scope(content: Mapping[str, Any]) -> Iterator[str]:
 def _format_changes(content: dict[str, Any]) -> Iterator[str]:
     if not content.get("changes") and "changes" not in content["omitted"]:
         return
-    yield from ("", "WHAT CHANGED (recorded -> live)")
+    yield from ("", "WHAT CHANGED (expected -> live)")
     resource = None
     for entry in content["changes"]:
         if resource != (resource := entry["logicalId"]):
             yield f"  {resource} ({entry['type']})"
+            yield from _format_identifiers(entry)
         yield from format_change_summary(entry)
         yield from _format_severity(content, entry, "      ")
     yield from _format_omitted(content, "changes", "changes")
+
+
+def _format_identifiers(entry: Mapping[str, Any]) -> Iterator[str]:
+    for name, label in (("physicalId", "Physical id"), ("consoleUrl", "Console")):
+        if name in entry:
+            yield f"    {label}: {entry[name]}"
 
 
 def _format_severity(content: dict[str, Any], entry: dict[str, Any], indent: str) -> Iterator[str]:
@@ -127,6 +134,7 @@ def _format_deleted(content: dict[str, Any]) -> Iterator[str]:
     yield from ("", "DELETED (not found in AWS)")
     for entry in content["deleted"]:
         yield f"  {entry['logicalId']} ({entry['type']})"
+        yield from _format_identifiers(entry)
         yield from _format_severity(content, entry, "    ")
     yield from _format_omitted(content, "deleted", "deleted resources")
 
@@ -167,6 +175,7 @@ def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
     for entry in content["notCompared"]:
         reason = f": {entry['reason']}" if entry["reason"] else ""
         yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
+        yield from _format_identifiers(entry)
         for severity in _find_severity(content, entry, "potentialSeverity"):
             yield f"    Potential severity of undetected drift: {severity['potentialSeverity']}."
     yield from _format_omitted(content, "notCompared", "resources")

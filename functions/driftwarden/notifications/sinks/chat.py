@@ -74,6 +74,8 @@ def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
         level = f"*{severity['severity'].upper()}* " if severity else ""
         reason = f": {_escape(severity['why'])}" if severity else ""
         lines = [f"{level}{_format_resource(entry)}{reason}"]
+        if "physicalId" in entry:
+            lines.append(f"`{_escape(entry['physicalId'])}` {_escape(entry.get('consoleUrl', ''))}".rstrip())
         if "path" in entry:
             change = "\n".join(line.strip() for line in format_change_summary(entry))
             lines.append(f"```{_escape(change)}```")

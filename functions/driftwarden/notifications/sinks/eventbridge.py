@@ -29,6 +29,7 @@ DETAIL_TYPES: Final[Mapping[UpdateKind, str]] = {
     "resolved": "Finding Resolved",
 }
 _MAX_NAME_LENGTH: Final = 255
+_MAX_URL_LENGTH: Final = 2_048
 _ARN_FIELDS: Final = 6
 
 
@@ -44,6 +45,8 @@ class FindingDetail(JsonModel):
     kind: FindingKind
     logical_id: str
     type: str
+    physical_id: str | None = None
+    console_url: str | None = None
     path: str
     severity: SeverityLevel
     reason: str
@@ -138,6 +141,8 @@ def _build_finding_detail(row: FindingRow, history_entry: HistoryEntry) -> Findi
         kind=row.kind,
         logical_id=shorten(row.logical_id, _MAX_NAME_LENGTH),
         type=shorten(row.resource_type, _MAX_NAME_LENGTH),
+        physical_id=shorten(row.physical_id, _MAX_NAME_LENGTH) or None,
+        console_url=row.console_url if 0 < len(row.console_url) <= _MAX_URL_LENGTH else None,
         path=shorten(row.path, _MAX_NAME_LENGTH),
         severity=row.severity,
         reason=shorten(row.reason, 2 * _MAX_NAME_LENGTH),

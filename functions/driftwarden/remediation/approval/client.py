@@ -86,7 +86,7 @@ class ApprovalClient:
         if missing:
             raise ConfigurationError(
                 f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). Set "
-                "revert = true for a stack in infra/watched-stacks.toml, and deploy."
+                "revert = true for a stack in infra/watched-stacks.toml, and run `make deploy`."
             )
         return cls(
             clients=clients,

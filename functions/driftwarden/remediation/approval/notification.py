@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Final
 
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackRef
@@ -68,6 +69,7 @@ class NotificationLinks:
     document: ReportLocation
     decide: str
     revert: str = ""
+    deployment: str = DEFAULT_DEPLOYMENT
     approvals: int = 1
     """Number of approvals required."""
 
@@ -264,8 +266,22 @@ def _build_request_payload(
             "console": build_state_machine_url(links.decide),
             **build_decision_inputs(plan),
         },
+        "commands": _build_decision_commands(plan, links.deployment),
         "plan": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(approval.execution),
+    }
+
+
+def _build_decision_commands(plan: PlanDocument, deployment: str) -> dict[str, str]:
+    """Return the CLI equivalents of the decision inputs that cover the whole plan."""
+
+    def build(verb: str, *options: str) -> str:
+        return format_cli_command(deployment, "revert", verb, plan.plan_id, *options, "--reason", "reviewed")
+
+    return {
+        **({"approveAll": build("approve", "--remove-all")} if get_removable_paths(plan.plan) else {}),
+        **({"approve": build("approve")} if plan.plan.resources else {}),
+        "reject": build("reject"),
     }
 
 
@@ -290,7 +306,7 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
         has_changed or has_drift or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
     ):
         return None
-    execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "..."}
+    execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "retry"}
     return {"console": build_state_machine_url(links.revert), "input": execution_input}
 
 

@@ -105,8 +105,7 @@ def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
     return "\n".join(
         (
             f"The approval gate function {payload['function'] or '(unnamed)'} rejected input that "
-            f"could not be "
-            "verified against Step Functions.",
+            "could not be verified against Step Functions.",
             "",
             payload["reason"],
             "",
@@ -205,7 +204,10 @@ def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
     if "approveSome" in decide or "approveRemovals" in decide:
         yield '     To select individual changes, replace a name with {"logicalId": NAME, "paths": [PATH]}.'
     yield "  The execution succeeds if your decision is accepted; otherwise it fails with the reason."
-    yield f"  Or: driftwarden revert approve {payload['planId']} --reason TEXT"
+    yield "  Or run one of these, with your own reason:"
+    yield from (
+        f"     {f'{_INPUT_LABELS[name]}:':<36}{command}" for name, command in payload["commands"].items()
+    )
     yield from ("", "FULL PLAN", f"  {payload['plan']['uri']}", f"  {payload['plan']['console']}")
     yield from ("", "THE REQUEST", f"  {payload['watch']}")
 
@@ -265,7 +267,7 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
         )
     if payload["kind"] == "reverted" and payload["stillDrifted"]:
         yield from ("", "NEXT STEP", "  - Request another revert to see which remaining drift can be undone.")
-    if payload["kind"] == "expired":
+    if payload["kind"] == "expired" or (payload["kind"] == "stopped" and payload["again"]):
         yield from ("", "NEXT STEP", "  - Request the revert again if it is still wanted.")
     if payload["again"]:
         yield f"    Open {payload['again']['console']}"

@@ -23,6 +23,7 @@ _NORMALIZED_SEVERITY: Final[Mapping[SeverityLevel, int]] = {
     SeverityLevel.LOW: 1,
 }
 _MAX_ID_LENGTH: Final = 512
+_MAX_RECOMMENDATION_LENGTH: Final = 512
 _MAX_NAME_LENGTH: Final = 250
 _MAX_TEXT_LENGTH: Final = 1000
 _TYPES: Final = ["Software and Configuration Checks/AWS Security Best Practices/Configuration Drift"]
@@ -67,11 +68,7 @@ def build_asff_finding(row: FindingRow, account: str, observed_at: str) -> dict[
         "FindingProviderFields": {"Severity": {"Label": row.severity.name}, "Types": _TYPES},
         "Title": shorten(row.title, 220),
         "Description": shorten(_format_description(row), _MAX_TEXT_LENGTH - 30),
-        "Remediation": {
-            "Recommendation": {
-                "Text": "To keep the change, add it to the template and deploy. Otherwise request a revert."
-            }
-        },
+        "Remediation": {"Recommendation": {"Text": _format_recommendation(row)}},
         "ProductFields": {
             "driftwarden/version": __version__,
             "driftwarden/stack": row.stack[:_MAX_NAME_LENGTH],
@@ -92,6 +89,7 @@ def build_asff_finding(row: FindingRow, account: str, observed_at: str) -> dict[
                     "Other": {
                         "Type": row.resource_type,
                         "LogicalId": shorten(row.logical_id, _MAX_NAME_LENGTH),
+                        "PhysicalId": shorten(row.physical_id, _MAX_NAME_LENGTH) or "unknown",
                     }
                 },
             }
@@ -104,3 +102,11 @@ def _format_description(row: FindingRow) -> str:
     difference = f" {row.difference}." if row.difference else ""
     reason = f" {row.reason[:1].upper()}{row.reason[1:]}." if row.reason else ""
     return f"{row.title} in stack {row.stack} ({row.region}).{difference}{reason}"
+
+
+def _format_recommendation(row: FindingRow) -> str:
+    """Return the steps that fit. A truncated command could act on more than the finding."""
+    for text in (row.next_step, *map(str, row.next_steps)):
+        if 0 < len(text) <= _MAX_RECOMMENDATION_LENGTH:
+            return text
+    return "See the stack's latest Driftwarden report."

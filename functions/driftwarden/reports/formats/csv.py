@@ -29,6 +29,8 @@ COLUMNS: Final = (
     "controls",
     "key",
     "scannedAt",
+    "physicalId",
+    "consoleUrl",
 )
 # Characters that start a spreadsheet formula, including full-width forms (OWASP, "CSV Injection").
 _FORMULA_PREFIX: Final = r"[=+\-@\t\r\n\0\uff1d\uff0b\uff0d\uff20]"
@@ -61,6 +63,8 @@ def render(scans: Sequence[ReportView]) -> bytes:
                 " ".join(row.controls),
                 row.key,
                 format_timestamp(scan.finished),
+                row.physical_id,
+                row.console_url,
             )
             writer.writerow(map(_escape_cell, cells))
     return b"\xef\xbb\xbf" + text.getvalue().encode()

@@ -27,6 +27,8 @@ def build_entries(scan: ReportView) -> Iterator[dict[str, Any]]:
             "scannedAt": scanned_at,
             "logicalId": row.logical_id,
             "type": row.resource_type,
+            "physicalId": row.physical_id,
+            "consoleUrl": row.console_url,
             "path": row.path,
             **row.sides,
             "severity": row.severity.value,

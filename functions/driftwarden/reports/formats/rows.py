@@ -13,11 +13,9 @@ from driftwarden.core.formatting.change_summary import format_change_summary, su
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SeverityLevel, StackId, StackRef, StackReport
 from driftwarden.reports.next_steps import (
-    RESTORE_UNRECORDED,
     NextStep,
     StackCommands,
     format_selector,
-    list_deletion_steps,
     list_state_options,
 )
 from driftwarden.reports.stack import build_stack_object
@@ -79,14 +77,10 @@ class FindingRow:
     @property
     def next_steps(self) -> tuple[NextStep, ...]:
         """How to undo or keep this finding alone. Empty for closed findings and scan health."""
-        if self.kind == "deleted":
-            return list_deletion_steps(self.stack, self.resource_type)
-        if not self.sides:
+        if not self.sides and self.kind != "deleted":
             return ()
         commands = self.commands or StackCommands(StackRef(self.stack, self.region))
-        selector = format_selector(self.logical_id, self.path)
-        undo = NextStep(RESTORE_UNRECORDED) if self.is_unrecorded else commands.build_revert_step(selector)
-        return undo, commands.build_accept_step(selector)
+        return tuple(commands.iter_remediation_steps([self], format_selector(self.logical_id, self.path)))
 
     @property
     def next_step(self) -> str:

@@ -37,7 +37,7 @@ def format_finding_status(finding: TrackedFinding) -> str:
         f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
         f"{times}, {alerted}{flapping}"
     )
-    return escape_controls(text)
+    return escape_controls(f"{text}; {finding.end_reason}" if finding.end_reason else text)
 
 
 def _format_findings(findings: Iterable[TrackedFinding]) -> Iterator[StyledLine]:

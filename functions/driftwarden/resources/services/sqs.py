@@ -184,7 +184,7 @@ QUEUE_POLICY = ResourceType(
     properties={
         "PolicyDocument": Prop(write=_POLICY),
         "Queues": Prop(
-            refuse="deploy the stack to change which queues have the policy",
+            refuse="set the policy of each queue by hand",
         ),
     },
     writes=(_POLICY,),

@@ -8,6 +8,7 @@ from functools import cache
 from typing import Any
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.model import (
     UNKNOWN,
@@ -66,7 +67,7 @@ def run_read(context: ReadContext) -> ReadResult:
     record = context.record
     if not record.physical_id:
         return ReadFailure(
-            reason=f"the state records no physical id for {record.logical_id}; deploy the stack again"
+            reason=f"the state records no physical id for {record.logical_id}; {RESTORE_STATE}"
         )
     try:
         return (

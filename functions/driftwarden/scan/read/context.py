@@ -24,6 +24,7 @@ from driftwarden.aws.error_codes import (
     get_error_message,
 )
 from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.resources.schema.store import get_schema
@@ -310,7 +311,7 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
     if isinstance(error, ParamValidationError):
         detail = (
             "was not sent because the state has an invalid physical id, type or name for "
-            f"{record.logical_id}. Deploy the stack again"
+            f"{record.logical_id}; {RESTORE_STATE}"
         )
     elif isinstance(error, MalformedResponseError):
         detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"

@@ -64,7 +64,7 @@ RULES: Final = (
         paths="IamInstanceProfile Roles.*",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the instance role changed",
+        reason="the instance has the permissions of another role",
         symmetric=True,
     ),
     BuiltinRule(
@@ -91,7 +91,7 @@ RULES: Final = (
         paths="Policies.PasswordPolicy.**",
         when=is_changed,
         level=SeverityLevel.MEDIUM,
-        reason="the password policy changed",
+        reason="weaker passwords may be accepted",
         controls="Cognito.3 IAM.7",
         symmetric=True,
     ),
@@ -110,7 +110,7 @@ RULES: Final = (
         paths="LambdaConfig.**",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the authentication Lambda triggers changed",
+        reason="different Lambda triggers control sign-in",
         symmetric=True,
     ),
     BuiltinRule(

@@ -53,7 +53,7 @@ RULES: Final = (
         paths="Role TaskRoleArn ExecutionRoleArn RoleArn ServiceRole",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the execution role changed",
+        reason="the workload has the permissions of another role",
         symmetric=True,
     ),
     BuiltinRule(
@@ -65,7 +65,7 @@ RULES: Final = (
         ),
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="a credential or endpoint variable changed",
+        reason="the workload may use another credential or endpoint",
         symmetric=True,
     ),
     BuiltinRule(
@@ -74,7 +74,7 @@ RULES: Final = (
         paths="Environment.Variables.** **.Environment.** **.EnvironmentVariables.**",
         when=is_changed,
         level=SeverityLevel.MEDIUM,
-        reason="environment settings changed",
+        reason="the workload runs with different environment settings",
         controls="ECS.8 CodeBuild.2",
         symmetric=True,
     ),
@@ -84,7 +84,7 @@ RULES: Final = (
         paths="**.Image TaskDefinition **.ImageIdentifier",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the container image or task definition changed",
+        reason="containers run another image or task definition",
         symmetric=True,
     ),
     BuiltinRule(
@@ -140,7 +140,7 @@ RULES: Final = (
         ),
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the subnets or security groups changed",
+        reason="other subnets or security groups control network access",
         controls="Lambda.3",
         symmetric=True,
     ),
@@ -159,7 +159,7 @@ RULES: Final = (
         paths="DefinitionString Definition.** DefinitionString.**",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the state machine definition changed",
+        reason="executions follow a different definition",
         symmetric=True,
     ),
     BuiltinRule(

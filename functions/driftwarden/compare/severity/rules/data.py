@@ -137,7 +137,7 @@ RULES: Final = (
         paths="ReplicationConfiguration.**",
         when=becomes_unset,
         level=SeverityLevel.MEDIUM,
-        reason="replication settings were removed",
+        reason="objects may no longer be replicated",
     ),
     BuiltinRule(
         id="D-TTL",
@@ -178,7 +178,7 @@ RULES: Final = (
         paths="RedrivePolicy.** RedrivePolicy DeadLetterConfig.**",
         when=match_any(becomes_unset, is_replaced),
         level=SeverityLevel.MEDIUM,
-        reason="dead-letter settings were removed or changed",
+        reason="failed messages may be lost or sent elsewhere",
     ),
     BuiltinRule(
         id="D-SECRET",

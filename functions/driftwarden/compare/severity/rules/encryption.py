@@ -155,7 +155,7 @@ RULES: Final = (
         paths=_KEY_PATHS,
         when=is_replaced,
         level=SeverityLevel.MEDIUM,
-        reason="the encryption key changed",
+        reason="a different key controls access to the data",
         symmetric=True,
     ),
     BuiltinRule(
@@ -207,7 +207,7 @@ RULES: Final = (
         paths="**.Certificates.** **.CertificateArn **.AcmCertificateArn **.IamCertificateId",
         when=is_changed,
         level=SeverityLevel.MEDIUM,
-        reason="the certificate changed",
+        reason="clients receive a different certificate",
         symmetric=True,
     ),
     BuiltinRule(

@@ -171,7 +171,7 @@ RULES: Final = (
         paths="**.TrustedKeyGroups.* **.TrustedSigners.* KeyGroupConfig.Items.*",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="the trusted signers for signed URLs changed",
+        reason="signed URLs may be accepted from others, or not required",
         symmetric=True,
     ),
     BuiltinRule(

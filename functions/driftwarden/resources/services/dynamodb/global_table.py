@@ -320,7 +320,7 @@ GLOBAL_TABLE = ParentType(
             kind=KeyedList(("Region",)),
             write=_REPLICAS,
             refuse=RevertWarning(
-                "an extra replica would be deleted with its data, and a missing one requires a deploy",
+                "an extra replica would be deleted with its data, and a missing one must be added by hand",
                 replicas.changes_regions,
             ),
             evidence=TERRAFORM,

@@ -38,7 +38,7 @@ def update_replicas(update: ResourceUpdate) -> None:
         _index_by_region(properties.get("Replicas")) for properties in (update.desired, update.live)
     )
     if desired.keys() != live.keys():
-        raise UpdateNotSupported("creating or deleting replicas requires a deploy")
+        raise UpdateNotSupported("replicas must be created or deleted by hand")
     differing = {region: _find_changed_keys(desired[region], live[region]) for region in desired}
     immutable = sorted(set().union(*differing.values()) - _REPLICA_SETTINGS)
     if immutable:

@@ -305,8 +305,8 @@ TABLE = ParentType(
             warn="the stream is closed; consumers must switch to the new stream ARN",
             evidence=RECORDED,
         ),
-        "StreamSpecification.ResourcePolicy": Prop(refuse="changing a stream's policy requires a deploy"),
-        "StreamSpecification.Tags": Prop(refuse="changing a stream's tags requires a deploy"),
+        "StreamSpecification.ResourcePolicy": Prop(refuse="a stream's policy must be restored by hand"),
+        "StreamSpecification.Tags": Prop(refuse="a stream's tags must be restored by hand"),
         "TableClass": Prop(
             response_path="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"
         ),

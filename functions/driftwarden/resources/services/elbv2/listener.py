@@ -64,7 +64,7 @@ def _build_actions(update: ResourceUpdate) -> Any:
             result.append(action)
             continue
         if not has_secret:
-            raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; deploy the stack")
+            raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; set it by hand")
         oidc_config = {k: v for k, v in oidc.items() if k != "ClientSecret"} | {
             "UseExistingClientSecret": True
         }

@@ -104,6 +104,7 @@ _DOCUMENTS = CustomWrite(
 
 POLICY = ResourceType(
     name=INLINE_POLICY,
+    console_page="iam/home#/roles/details/{props.Roles.0}",
     service="iam",
     not_found_codes=NOT_FOUND,
     extra_read_calls=tuple(Call(operation) for _, operation, _ in _PRINCIPALS),

@@ -113,6 +113,7 @@ def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) 
     tags = build_tag_writes("DBClusterArn")
     return ResourceType(
         name=name,
+        restore="rds:RestoreDBClusterFromSnapshot, if a snapshot exists",
         service=service,
         not_found_codes=CLUSTER_NOT_FOUND,
         calls=build_cluster_calls(),

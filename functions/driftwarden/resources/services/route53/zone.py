@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.route53.children import HOSTED_ZONE_CHILDREN, normalize_name
@@ -225,7 +226,7 @@ def _resolve_identity(context: ResourceRead) -> _RecordSetId:
     zone = (_get_string_property(context, "HostedZoneId") or _find_zone_by_name(context)) if kind else ""
     if not zone:
         raise NotAddressableError(
-            f"the state of {context.record.logical_id} names no hosted zone and type; deploy the stack again"
+            f"the state of {context.record.logical_id} names no hosted zone and type; {RESTORE_STATE}"
         )
     return _RecordSetId(zone, name or context.id, kind)
 

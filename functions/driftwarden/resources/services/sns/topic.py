@@ -352,7 +352,7 @@ TOPIC_POLICY = ResourceType(
     properties={
         "PolicyDocument": Prop(write=_POLICY),
         "Topics": Prop(
-            refuse="deploy the stack to change which topics have the policy",
+            refuse="set the policy of each topic by hand",
         ),
     },
     writes=(_POLICY,),

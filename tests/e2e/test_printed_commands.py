@@ -1,0 +1,163 @@
+"""Runs the commands and JSON inputs from a deployment's alerts and notifications, as they are printed."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from driftwarden.notifications.alert.text import format_alert_text
+from tests.e2e.deployment import Deployment
+from tests.e2e.emulator import REGION, Emulator
+from tests.e2e.gate import GateDriver, PendingRun
+from tests.e2e.sample_stacks import STATE_BUCKET
+from tests.handlers.test_snapshots import _zip_code
+from tests.support.commands import extract_commands, find_command, find_input
+
+pytestmark = pytest.mark.e2e
+
+ADMINISTRATOR = "arn:aws:iam::aws:policy/AdministratorAccess"
+TRUST_POLICY = {
+    "Version": "2012-10-17",
+    "Statement": [
+        {"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}
+    ],
+}
+
+
+@pytest.fixture(scope="module")
+def gate(deployed: Callable[[Emulator], Deployment]) -> Iterator[GateDriver]:
+    with Emulator() as emulator:
+        emulator.client("s3").create_bucket(Bucket=STATE_BUCKET)
+        yield GateDriver(emulator=emulator, deployment=deployed(emulator))
+
+
+def put_state(gate: GateDriver, stack: str, row: dict[str, Any]) -> None:
+    body = json.dumps({"version": 8, "resources": {"Main1A2B3C4D": row}})
+    gate.emulator.client("s3").put_object(
+        Bucket=STATE_BUCKET, Key=f"cdkd/{stack}/{REGION}/state.json", Body=body
+    )
+
+
+def record(gate: GateDriver, stack: str, type_name: str, physical_id: str, **properties: Any) -> None:
+    """Write the state of a stack with one resource, and capture its live properties as cdkd does."""
+    row = {"resourceType": type_name, "physicalId": physical_id, "properties": properties}
+    put_state(gate, stack, row)
+    put_state(gate, stack, row | {"observedProperties": gate.run_cli("read", stack, "Main").reports})
+
+
+def receive_alert(gate: GateDriver, stack: str, kind: str) -> str:
+    body = gate.deployment.wait_for_alerts({stack})[stack].body
+    assert body["kind"] == kind, body
+    return format_alert_text(body)
+
+
+def run(gate: GateDriver, text: str, word: str, *extra: str, status: int = 0) -> str:
+    result = gate.run_cli(*find_command(text, word), *extra)
+    assert result.status == status, result.said
+    return result.out
+
+
+def start(gate: GateDriver, machine: str, text: str, label: str) -> Any:
+    execution = gate.wait_for_execution(gate.start(f"{machine}StateMachineArn", find_input(text, label)))
+    assert execution["status"] == "SUCCEEDED", execution
+    return json.loads(execution["output"])
+
+
+def request(gate: GateDriver, text: str, label: str) -> tuple[PendingRun, str]:
+    output = start(gate, "Revert", text, label)
+    pending = PendingRun(
+        plan_id=output["plan"]["planId"],
+        number=output["plan"]["number"],
+        execution=output["run"]["ExecutionArn"],
+    )
+    return pending, gate.render_notification("approvalWanted", pending)
+
+
+def finish(gate: GateDriver, pending: PendingRun, kind: str) -> str:
+    gate.wait_for_execution(pending.execution)
+    return gate.render_notification(kind, pending)
+
+
+def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver) -> None:
+    iam = gate.emulator.client("iam")
+    iam.create_role(RoleName="app", AssumeRolePolicyDocument=json.dumps(TRUST_POLICY))
+    record(gate, "Network", "AWS::IAM::Role", "app", AssumeRolePolicyDocument=TRUST_POLICY)
+    iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
+    gate.deployment.scan("Network")
+    alert = receive_alert(gate, "Network", "drift")
+    assert [command[0] for command in extract_commands(alert)] == [
+        "explain",
+        "revert",
+        "drift",
+        "drift",
+        "scan",
+    ]
+
+    for text in (alert, run(gate, alert, "explain")):
+        run(gate, text, "--revert", "--yes")
+        assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
+        iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
+    run(gate, alert, "--accept", "--yes")
+    run(gate, alert, "scan")
+    assert "accepted the live value" in receive_alert(gate, "Network", "resolved")
+
+
+def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver) -> None:
+    gate.deployment.scan("Archive")
+    failed = receive_alert(gate, "Archive", "failed")
+    put_state(gate, "Archive", {})
+    run(gate, failed, "scan", status=2)
+    incomplete = receive_alert(gate, "Archive", "incomplete")
+    role = gate.emulator.client("iam").create_role(
+        RoleName="worker", AssumeRolePolicyDocument=json.dumps(TRUST_POLICY)
+    )
+    functions = gate.emulator.client("lambda")
+    properties = {
+        "FunctionName": "worker",
+        "Runtime": "python3.12",
+        "Handler": "index.handler",
+        "Role": role["Role"]["Arn"],
+    }
+    functions.create_function(**properties, Code={"ZipFile": _zip_code("1")})
+    record(gate, "Archive", "AWS::Lambda::Function", "worker", **properties)
+    run(gate, incomplete, "scan")
+    assert extract_commands(receive_alert(gate, "Archive", "resolved")) == []
+
+    functions.update_function_code(FunctionName="worker", ZipFile=_zip_code("2"))
+    gate.deployment.scan("Archive")
+    alert = receive_alert(gate, "Archive", "drift")
+    assert [command[0] for command in extract_commands(alert)] == ["explain", "drift", "scan"]
+    explanation = run(gate, alert, "explain")
+    assert all(text in explanation for text in ("changed since the snapshot", "CodeSha256: new since"))
+    run(gate, alert, "--accept", "--yes")
+    run(gate, alert, "scan")
+    receive_alert(gate, "Archive", "resolved")
+
+
+def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) -> None:
+    sqs = gate.emulator.client("sqs")
+    url = sqs.create_queue(QueueName="entries")["QueueUrl"]
+    record(gate, "Ledger", "AWS::SQS::Queue", url, QueueName="entries", VisibilityTimeout=30)
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "5"})
+    sqs.tag_queue(QueueUrl=url, Tags={"by": "hand"})
+    gate.deployment.scan("Ledger")
+    alert = receive_alert(gate, "Ledger", "drift")
+
+    pending, email = request(gate, alert, "state machine with")
+    assert "VisibilityTimeout" in run(gate, run(gate, alert, "request"), "show")
+    run(gate, email, "reject")
+    finish(gate, pending, "rejected")
+
+    pending, email = request(gate, alert, "state machine with")
+    start(gate, "Decide", email, "approve all reverts, no removals")
+    outcome = finish(gate, pending, "reverted")
+    live = gate.run_cli("read", "Ledger", "Main").reports
+    assert (live["VisibilityTimeout"], len(live["Tags"])) == (30, 1)
+
+    pending, email = request(gate, outcome, "start it with")
+    run(gate, email, "approve")
+    finish(gate, pending, "reverted")
+    assert not sqs.list_queue_tags(QueueUrl=url).get("Tags")

@@ -1,0 +1,135 @@
+"""The commands in alerts, reports and `explain` have the effect that they promise."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import boto3
+import pytest
+
+from driftwarden.notifications.alert.message import AlertContext, build_alert
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.formats import ReportView
+from tests.handlers.test_deploys import deploy, drift, edit, queue, run
+from tests.handlers.test_snapshots import CANARY, REFERENCE, ShopStack, get_changes, shop
+from tests.support.cli import invoke_cli_without_capsys as invoke
+from tests.support.commands import extract_commands, find_command
+
+__all__ = ["queue", "shop"]
+
+
+def scan_for_email(stack: ShopStack, **event: Any) -> str:
+    alert = build_alert(ScanReport.model_validate(stack.scan(**event)), AlertContext())
+    assert alert
+    return alert.text
+
+
+@pytest.mark.parametrize("action", ["--accept", "--revert"])
+def test_command_of_each_finding_ends_only_that_finding(action: str, world: Any, queue: ShopStack) -> None:
+    edit(queue, DelaySeconds=9)
+    deploy(queue)
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}
+    edit(queue, VisibilityTimeout=5, Policy=json.dumps({"Statement": [statement]}))
+    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    view = ReportView.from_scan_report(ScanReport.model_validate(queue.scan()))
+    assert view
+    remaining = {f"Orders.{row.path}" for row in view.rows}
+    assert len(remaining) == 4
+    for row in view.rows:
+        result = invoke(*find_command(row.next_step, action), "--yes")
+        remaining.remove(f"Orders.{row.path}")
+        assert (result.status, get_changes(queue.scan()).keys()) == (0, remaining), result.said
+
+
+def test_revert_keeps_undeclared_values_that_the_scanner_ignores(world: Any, queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5)
+    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    invoke(*find_command(scan_for_email(queue, undeclared="ignore"), "--revert"), "--yes")
+    assert get_changes(queue.scan()).keys() == {"Orders.Tags"}
+
+
+def test_replaced_code_can_be_explained_and_accepted_but_not_reverted(
+    shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shop.scan()
+    shop.edit_code("2")
+    for text in (scan_for_email(shop), run("explain", "Shop", "Worker").out):
+        assert "A revert cannot restore Worker CodeSha256" in text
+        assert "--revert" not in text
+    with monkeypatch.context() as patch:
+        patch.delenv("REPORTS_BUCKET")
+        blind = run("explain", "Shop", "Worker")
+    assert ("were not checked" in blind.out, "No action" in blind.out) == (True, False)
+    invoke(*find_command(text, "--accept"), "--yes")
+    assert get_changes(shop.scan()) == {}
+    assert "No action is needed" in run("explain", "Shop", "Worker").out
+
+
+def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
+    queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    edit(queue, VisibilityTimeout=5)
+    assert "revert request" not in scan_for_email(queue)
+    for name, value in {"DEPLOYMENT": "Staging", "HAS_GATE": "true", "SCAN_TARGET": "Shop"}.items():
+        monkeypatch.setenv(name, value)
+    commands = extract_commands(scan_for_email(queue))
+    assert [command[0] for command in commands] == ["explain", "revert", "drift", "drift", "scan"]
+    assert all(command[-2:] == ["--deployment", "Staging"] for command in commands)
+
+
+def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None:
+    queue.rows = {"Table": {"resourceType": "AWS::DynamoDB::Table", "physicalId": "gone", "properties": {}}}
+    queue.write_state()
+    results = (run("explain", "Shop", "Table"), drift("--revert", "-y"), drift("--accept", "-y"))
+    for text in (scan_for_email(queue), *(result.said for result in results)):
+        assert all(
+            part in text for part in ("cdkd orphan Shop/", "RestoreTableFromBackup", "does not come back")
+        )
+
+
+def test_alert_identifies_the_resource(world: Any, queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5)
+    email = scan_for_email(queue)
+    (alert,) = world.alerts()
+    for text in (email, alert["Message"], drift("--json").out):
+        assert queue.url in text
+        assert "console.aws.amazon.com/sqs/v3/home?region=us-east-1#/queues/https%3A%2F%2F" in text
+
+
+@pytest.mark.parametrize("declared", [REFERENCE, "***"])
+def test_id_built_from_an_unknown_secret_is_masked(declared: str, world: Any, queue: ShopStack) -> None:
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
+    queue.url = world.sqs.create_queue(QueueName="rotated")["QueueUrl"]
+    properties = {"QueueName": declared, "VisibilityTimeout": 5}
+    queue.rows["Orders"] |= {
+        "physicalId": queue.url,
+        "properties": properties,
+        "observedProperties": properties,
+    }
+    queue.write_state()
+    email = scan_for_email(queue)
+    assert "Physical id: ***" in email
+    reports = [world.body(key) for key in world.stored() if key.startswith("reports/")]
+    assert reports
+    for text in (email, *reports, run("explain", "Shop", "Orders").said, drift("--json").said):
+        assert "rotated" not in text
+
+
+def test_cdk_hash_is_optional_unless_ambiguous(queue: ShopStack) -> None:
+    row = queue.rows["Orders"]
+    queue.rows = {"Orders4A7E3555": row, "OrdersDlq0B1C2D3E": row | {"physicalId": f"{queue.url}-dlq"}}
+    queue.write_state()
+    edit(queue, VisibilityTimeout=5)
+    assert "VisibilityTimeout" in run("explain", "Shop", "Orders").out
+    unselected = drift("--only", "Orders:Tags")
+    assert "nothing differs at Orders4A7E3555:Tags" in unselected.said
+    assert "no drift detected" not in unselected.said
+    assert "1 reverted" in drift("--only", "Orders:VisibilityTimeout", "--revert", "-y").out
+    queue.rows["Orders11112222"] = row
+    queue.write_state()
+    for result in (run("explain", "Shop", "Orders"), drift("--only", "Orders")):
+        assert (result.status, "Orders11112222, Orders4A7E3555" in result.said) == (1, True)
+    queue.rows["Orders"] = row
+    queue.write_state()
+    assert drift("--only", "Orders").status == 0
