@@ -44,7 +44,7 @@ class TestCompletedScan:
         assert world.report(LATEST)["scanId"] == "request-1"
         assert world.report(LATEST)["account"] == "123456789012"
         (alert,) = world.alerts()
-        assert alert["Subject"] == "[drift] Shop us-east-1: 1 drifted"
+        assert alert["Subject"] == "WARNING [drift] Shop us-east-1: 1 drifted"
         assert response["report"] in json.loads(alert["Message"])["report"]["uri"]
 
     def test_metrics_have_account_region_and_stack_dimensions(

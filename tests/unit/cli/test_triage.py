@@ -164,16 +164,18 @@ class TestExplain:
         assert expected in result.out
         assert "+/- VisibilityTimeout: 60 -> 77" in result.out
 
-    def test_clean_resource_needs_no_action(self, run: CliRunner) -> None:
+    def test_clean_resource_is_not_cleared_without_the_scanner(self, run: CliRunner) -> None:
         put_state(
             "Shop",
             {"Queue": build_queue_state(create_queue("other", VisibilityTimeout="60"), VisibilityTimeout=60)},
         )
         result = run("explain", "Shop", "Queue")
         assert "all comparable properties match the state" in result.out
-        assert "No action is needed." in result.out
+        assert "were not checked" in result.out
+        save_stack_history("Shop", build_tracked_finding())
+        assert "still open" in run("explain", "Shop", "Queue", "--reports-bucket", "reports").out
 
-    def test_deleted_resource_suggests_deploy(self, run: CliRunner) -> None:
+    def test_deleted_resource_suggests_cdkd_orphan(self, run: CliRunner) -> None:
         put_state(
             "Shop", {"Queue": build_queue_state("https://sqs.us-east-1.amazonaws.com/123456789012/gone")}
         )

@@ -28,7 +28,7 @@ def test_alerts_of_a_stack_share_a_thread(scan: SinkHarness) -> None:
         scan(*findings)
     first, last = _receive_messages(scan)
     assert first["metadata"]["threadId"] == last["metadata"]["threadId"]
-    assert first["content"]["title"] == "[drift] Shop us-east-1: 1 drifted"
+    assert first["content"]["title"] == "MEDIUM [drift] Shop us-east-1: 1 drifted"
     assert "VisibilityTimeout: 30 -> 60".replace(">", "&gt;") in first["content"]["description"]
     assert "Closed (resolved): `Queue`" in last["content"]["description"]
 

@@ -1,0 +1,108 @@
+"""Physical ids, console links and the selectors and operations that next steps name."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import botocore.session
+import pytest
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
+    Finding,
+    Outcome,
+    ResourceState,
+    StackRef,
+    StackReport,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.reports.next_steps import format_selector
+from driftwarden.resources.registry import list_types
+from driftwarden.scan.identifiers import add_identifiers
+from driftwarden.secrets import Redactor
+
+REFERENCE = "{{resolve:secretsmanager:db}}"
+SECRET = "correct-horse/battery+staple"
+SECRET_ARN = "arn:aws:secretsmanager:us-east-1:123456789012:secret:shop/db-Ab12Cd"
+SECRET_BUCKET = ResourceState(
+    logical_id="Bucket",
+    resource_type="AWS::S3::Bucket",
+    physical_id="hush",
+    properties={"BucketName": REFERENCE},
+)
+
+
+def identify(type_name: str, physical_id: str, region: str = "us-east-1", **properties: Any) -> Finding:
+    record = ResourceState(
+        logical_id="A",
+        resource_type=f"AWS::{type_name}",
+        physical_id=physical_id,
+        properties=properties,
+        dependencies=("Bucket",),
+    )
+    state = StackState(
+        ref=StackRef("Shop", region),
+        version=8,
+        records={"A": record, "Bucket": SECRET_BUCKET},
+        origin=StateOrigin(bucket="b", key="k", etag="e"),
+    )
+    finding = Finding(logical_id="A", resource_type=record.resource_type, outcome=Outcome.DELETED)
+    redactor = Redactor()
+    redactor.add(SECRET)
+    report = StackReport(ref=state.ref, findings=(add_identifiers(finding, state),))
+    return redactor.redact_report(report).findings[0]
+
+
+@pytest.mark.parametrize(
+    ("type_name", "physical_id", "region", "expected"),
+    [
+        ("S3::Bucket", "logs", "cn-north-1", "//console.amazonaws.cn/s3/buckets/logs?region=cn-north-1"),
+        ("EC2::Route", "rtb-1|0.0.0.0/0", "eu-west-1", "=eu-west-1#RouteTableDetails:RouteTableId=rtb-1"),
+        ("SecretsManager::Secret", SECRET_ARN, "us-east-1", "/go/view?region=us-east-1&arn=arn%3Aaws%3A"),
+        ("IAM::Policy", 'a"<b', "us-east-1", "#/search?query=a%22%3Cb"),
+    ],
+)
+def test_link_is_encoded_and_regional(type_name: str, physical_id: str, region: str, expected: str) -> None:
+    finding = identify(type_name, physical_id, region)
+    assert finding.physical_id == physical_id
+    assert expected in finding.console_url
+
+
+@pytest.mark.parametrize(
+    ("type_name", "physical_id", "properties", "expected"),
+    [
+        ("S3::BucketPolicy", "hush", {}, "***"),
+        ("S3::BucketPolicy", "policy", {"Bucket": "hush"}, "policy"),
+        ("S3::BucketPolicy", "policy", {"Bucket": SECRET}, "policy"),
+        ("Glue::Database", "short", {"DatabaseInput": {"Name": REFERENCE}}, "***"),
+        ("Logs::LogGroup", f"/app/{SECRET}", {}, "/app/***"),
+    ],
+)
+def test_secret_reaches_neither_id_nor_link(
+    type_name: str, physical_id: str, properties: dict[str, Any], expected: str
+) -> None:
+    finding = identify(type_name, physical_id, **properties)
+    assert (finding.physical_id, finding.console_url) == (expected, "")
+
+
+def test_secret_outside_the_name_does_not_mask_the_id() -> None:
+    finding = identify("RDS::DBInstance", "shop", MasterUsername=REFERENCE, MasterUserPassword=REFERENCE)
+    assert finding.physical_id == "shop"
+
+
+@pytest.mark.parametrize("key", ["plain", "0.0.0.0/0", "a.example.com.|A", 'x["y"]\\', "a..b", "*", 0])
+def test_selector_matches_only_its_path(key: str | int) -> None:
+    selector = ResourceSelector.parse([format_selector("A", format_path(("Rules", key)))])
+    assert (selector.covers("A", ("Rules", key)), selector.covers("A", ("Rules", "other"))) == (True, False)
+
+
+def test_restore_operations_exist() -> None:
+    session = botocore.session.get_session()
+    advice = " ".join(f"{spec.undelete} {spec.restore}" for spec in list_types())
+    operations = set(re.findall(r"([\w-]+):(\w+)", advice))
+    assert operations
+    for service, operation in operations:
+        assert operation in session.get_service_model(service).operation_names
