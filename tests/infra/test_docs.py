@@ -18,7 +18,7 @@ from infra.approval.definitions import (
 from tests.infra import policy_page
 from tests.infra.conftest import ROOT, SynthesizedApp
 
-GATE: Final = (ROOT.parent / "docs/approval.md").read_text(encoding="utf-8")
+GATE: Final = (ROOT.parent / "docs/approval-design.md").read_text(encoding="utf-8")
 DIAGRAM: Final = GATE.partition("stateDiagram-v2")[2].partition("```")[0]
 ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", GATE, re.MULTILINE)
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
