@@ -21,11 +21,11 @@ WRITE_OPERATIONS = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "S
 
 
 REQUEST_LABELS = {
-    "PutObject lock": "takes the lock",
-    "PutObject started": "notes that it is about to write a value",
-    "SetQueueAttributes": "writes a value",
-    "PutObject": "notes what came of it",
-    "DeleteObject lock": "gives the lock back",
+    "PutObject lock": "acquire lock",
+    "PutObject started": "record start",
+    "SetQueueAttributes": "update resource",
+    "PutObject": "record result",
+    "DeleteObject lock": "release lock",
 }
 """Labels used in README.md. All other requests are reads."""
 
@@ -157,5 +157,5 @@ def test_retried_execution_finishes_without_duplicate_writes(
         for (request, fault), summary in load_documented_outcomes(
             "An approved revert of two resources"
         ).items()
-        if fault == ("the answer is lost" if after else "lost before it took effect")
+        if fault == ("Response lost" if after else "Request lost")
     }

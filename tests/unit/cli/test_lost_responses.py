@@ -50,7 +50,7 @@ def return_empty_body(injector: FaultInjector, send: Callable[[], SendResult], u
         return send()
 
 
-FAULTS = {drop_request: "lost before it took effect", drop_response: "the answer is lost"}
+FAULTS = {drop_request: "Request lost", drop_response: "Response lost"}
 
 
 class FaultInjector:
@@ -149,9 +149,9 @@ def create_drifted_stack(run: CliRunner) -> list[str]:
 
 def describe_outcome(result: CliResult) -> str:
     if not result.status:
-        return "said to be done"
+        return "reported as successful"
     unsure = "may or may not have taken effect" in result.out or "not known whether" in result.err
-    return "said to be unknown" if unsure else "said to have failed"
+    return "reported as unknown" if unsure else "reported as failed"
 
 
 @pytest.mark.parametrize("fault", [drop_request, drop_response])
@@ -173,10 +173,10 @@ def test_revert_reports_lost_write_and_rerun_completes(
     assert run(*REVERT).status == 0
     assert count_reverted(queues) == QUEUE_COUNT
     outcome = (
-        f"{reverted} put back, {describe_outcome(result)}; "
+        f"{reverted} reverted, {describe_outcome(result)}; "
         f"the next run writes {injector.writes.count('SetQueueAttributes')}"
     )
-    step = {1: "takes the lock", WRITES: "gives the lock back"}.get(number, "puts a value back")
+    step = {1: "acquire lock", WRITES: "release lock"}.get(number, "update resource")
     assert outcome == load_documented_outcomes("A revert of ten resources")[step, FAULTS[fault]]
 
 
@@ -209,7 +209,7 @@ def test_accept_is_atomic_and_rerun_completes(
     assert "internal error" not in result.err + result.out
     (written,) = {str(row["properties"]["VisibilityTimeout"]) for row in read_state()["resources"].values()}
     outcome = f"{'all' if written == '77' else 'nothing'} accepted, {describe_outcome(result)}"
-    step = ("takes the lock", "writes the state", "gives the lock back")[number - 1]
+    step = ("acquire lock", "write state", "release lock")[number - 1]
     assert (
         outcome
         == load_documented_outcomes("An accept of ten resources")[
