@@ -123,7 +123,7 @@ def test_events_are_batched(example: SynthesizedApp) -> None:
 
 def test_only_event_watched_scanner_writes_index_and_requeues(example: SynthesizedApp) -> None:
     shop, billing = (example.get_scanner_statements(stack) for stack in ("Shop", "Billing"))
-    assert "/names/" in json.dumps(find_statement(shop, "WriteReports")["Resource"])
+    assert "/names/" in json.dumps(find_statement(shop, "UpdateHistoryAndSnapshot")["Resource"])
     assert set(find_statement(shop, "PostponeScans")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
     assert "names/" not in json.dumps(billing)
     assert "PostponeScans" not in {statement.get("Sid") for statement in billing}
@@ -170,7 +170,7 @@ def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_pa
             "deployers: not used unless a stack has watch_events",
         ),
         ('[defaults]\ndeployers = ["pipeline"]\n' + SHOP + "watch_events = true\n", "defaults.deployers.0"),
-        ("[defaults]\nfold_seconds = 301\n" + SHOP, "defaults.batch_window_seconds"),
+        ("[defaults]\nbatch_window_seconds = 301\n" + SHOP, "defaults.batch_window_seconds"),
     ],
 )
 def test_rejects_invalid_or_unused_settings(write_config: ConfigWriter, text: str, message: str) -> None:

@@ -337,7 +337,7 @@ class TestRoles:
         for prefix, arn in (("GatePlanner", reader), ("GateExecutor", writer)):
             (function,) = (f for key, f in functions.items() if key.startswith(prefix))
             stacks = json.loads(function["Environment"]["Variables"]["REVERTIBLE_STACKS"])
-            assert stacks == {"us-east-1/Shop": {"roleArn": arn}}
+            assert stacks == {"us-east-1/Shop": {"roleArn": arn, "stateBucket": "cdkd-state-444455556666"}}
 
 
 class TestUserPolicies:

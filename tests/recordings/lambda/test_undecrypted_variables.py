@@ -61,7 +61,7 @@ def scan_function(
         access=ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter()),
         resolver=OfflineResolver(),
         context=ComparisonContext(region=REGION, account_id="111122223333", siblings=state.records),
-        undeclared="report",
+        undeclared="ignore",
     )
     return scanner.scan_resource(record), scanner
 

@@ -55,4 +55,4 @@ def test_warns_about_cloud_control_update_handler(run: CliRunner) -> None:
     result = run("permissions", "Shop", "--revert")
     assert "cloudformation:UpdateResource" in _parse_statements(result)["RevertWatchedResources"]
     assert "wafv2:UpdateWebACL" in result.err
-    assert "updated by Cloud Control" not in run("permissions", "Shop").err
+    assert "wafv2:UpdateWebACL" not in run("permissions", "Shop").err
