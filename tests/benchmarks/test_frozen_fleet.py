@@ -7,6 +7,7 @@ import runpy
 import subprocess
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -14,6 +15,9 @@ import pytest
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import ACCOUNT, Emulator
 from tests.e2e.test_fleet import run_fleet
+from tests.infra.conftest import synthesize
+from tests.infra.simulator import SimulatedRole
+from tests.infra.test_simulated_permissions import CONFIG
 from tests.recordings.test_recorded_cases import GOLDEN
 
 pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases are not beside the checkout")
@@ -61,26 +65,36 @@ def test_fleet_reports_match_the_cli(benchmark: Any, frozen: Emulator) -> None:
 
 
 @pytest.mark.parametrize("frozen", [True], indirect=True)
-def test_default_roles_are_denied_only_secret_values(benchmark: Any, frozen: Emulator) -> None:
-    deployment = Deployment(frozen)
-    deployment.deploy()
-    run = benchmark.pedantic(lambda: run_fleet(frozen), rounds=1, iterations=1)
-    assert run["status"] == "SUCCEEDED", run
+def test_default_roles_are_denied_only_secret_values(
+    benchmark: Any, frozen: Emulator, assembly: Path
+) -> None:
+    def scan_as(name: str) -> int:
+        role = create_role(frozen, name, SimulatedRole(assembly, name, ACCOUNT).statements)
+        return len(scan_with_cli(frozen, "--role-arn", role))
 
-    # The CLI borrows the role of a stack that has no read settings, to scan every stack of its region.
-    role = frozen.client("lambda").get_function_configuration(
-        FunctionName=deployment.find_scanner("Network")
-    )["Role"]
+    roles = ("ScanDefault", "Reader", "driftwardenreader")
+    assert min(benchmark.pedantic(lambda: list(map(scan_as, roles)), rounds=1, iterations=1)) > 100
+    assert [denial for denial in frozen.take_denials() if not denial.action.endswith("GetSecretValue")] == []
+
+
+def create_role(emulator: Emulator, name: str, statements: list[dict[str, Any]]) -> str:
+    """Create a role that the CLI can assume, and return its ARN."""
+    iam = emulator.client("iam")
     trust = {
         "Effect": "Allow",
         "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"},
         "Action": "sts:AssumeRole",
     }
-    frozen.client("iam").update_assume_role_policy(
-        RoleName=role.rpartition("/")[2],
-        PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [trust]}),
+    trust_policy, policy = (
+        json.dumps({"Version": "2012-10-17", "Statement": items}) for items in ([trust], statements)
     )
-    assert len(scan_with_cli(frozen, "--role-arn", role)) > 100
+    role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust_policy)["Role"]
+    iam.put_role_policy(RoleName=name, PolicyName="synthesized", PolicyDocument=policy)
+    return str(role["Arn"])
 
-    denials = frozen.take_denials()
-    assert [denial for denial in denials if not denial.action.endswith("GetSecretValue")] == []
+
+@pytest.fixture
+def assembly(tmp_path: Path) -> Path:
+    (tmp_path / "config.toml").write_text(CONFIG)
+    synthesize(tmp_path / "config.toml", tmp_path / "out")
+    return tmp_path / "out"

@@ -34,7 +34,15 @@ async function decide(policy, request) {
     if (decision === "must.use.wildcard") return decide(policy, { ...request, resource: "*" });
     if (decision !== "Allowed") return decision;
   }
-  return runUnsafeSimulation(buildSimulation(policy, request), {});
+  const simulation = buildSimulation(policy, request);
+  // The faster engine fails on resource policies, and the other one drops the encryption context.
+  if (Object.keys(request.context).some((key) => key.startsWith("kms:EncryptionContext:"))) {
+    delete simulation.resourcePolicy;
+  }
+  if (!simulation.resourcePolicy) return runUnsafeSimulation(simulation, {});
+  const result = await runSimulation(simulation, {});
+  if (result.errors) throw new Error(JSON.stringify(result.errors));
+  return result.overallResult;
 }
 
 const { policy, requests } = JSON.parse(require("fs").readFileSync(0, "utf8"));
