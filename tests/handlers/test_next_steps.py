@@ -39,7 +39,7 @@ def test_command_of_each_finding_ends_only_that_finding(action: str, world: Any,
     for row in view.rows:
         result = invoke(*find_command(row.next_step, action), "--yes")
         remaining.remove(f"Orders.{row.path}")
-        assert (result.status, get_changes(queue.scan()).keys()) == (0, remaining), result.said
+        assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.said
 
 
 def test_revert_keeps_undeclared_values_that_the_scanner_ignores(world: Any, queue: ShopStack) -> None:

@@ -77,7 +77,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
     else:
-        advice = "a deployed scanner gets only read actions, so add an ignore rule for this resource there"
+        advice = "a deployed scanner gets only read actions, so check this resource with the CLI"
     return f"Grant {', '.join(names)}; {advice}"
 
 
