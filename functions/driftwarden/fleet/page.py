@@ -29,14 +29,14 @@ def render_fleet_page(report: FleetReport) -> bytes:
     omitted = report.stacks[MAX_ROWS:]
     return render_page(
         "fleet.html.j2",
-        made=report.generated_at,
+        generated_at=report.generated_at,
         totals=report.totals,
         coverage=_format_coverage(report.totals.checked, report.totals.resources),
         counts=[(level, report.totals.by_level[level]) for level in LEVELS],
         regions=sorted({row.region for row in shown}),
         stacks=[_build_row_context(row, days) for row in shown],
-        left_out=len(omitted),
-        left_out_bad=sum(row.level is not None for row in omitted),
+        omitted=len(omitted),
+        omitted_with_findings=sum(row.level is not None for row in omitted),
         unreadable=[
             (escape_controls(entry.source), escape_controls(entry.reason)) for entry in report.unreadable
         ],
@@ -57,7 +57,7 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
         "region": escape_controls(row.region),
         "account": escape_controls(row.account),
         "owner": escape_controls(row.owner),
-        "told": ", ".join(
+        "finding_counts": ", ".join(
             f"{row.levels[level]:,} {level.value}" for level in SeverityLevel if level in row.levels
         )
         or "nothing open",
@@ -66,7 +66,7 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
         "scanned": row.scanned_at,
         "coverage": _format_coverage(row.checked, row.resources),
         "trend": [level if level in LEVELS else "none" for level in trend],
-        "trend_text": "Worst level by day: " + ("; ".join(scanned) or "no scan"),
+        "trend_text": "Highest severity by day: " + ("; ".join(scanned) or "no scan"),
     }
 
 

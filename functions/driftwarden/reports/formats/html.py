@@ -54,7 +54,7 @@ def _build_stack_context(scan: ReportView) -> dict[str, Any]:
     return {
         "name": escape_controls(scan.name),
         "region": escape_controls(scan.region),
-        "verdict": summary,
+        "summary": summary,
         "css_class": css_class,
         "rows": [_build_row_context(row) for row in scan.rows],
         "groups": groups,

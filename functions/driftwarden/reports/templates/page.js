@@ -10,10 +10,10 @@
     const type = form.elements.type.value;
     let count = 0;
     for (const row of rows) {
-      const hit = (!level || row.dataset.level === level) && (!type || row.dataset.type === type)
+      const matches = (!level || row.dataset.level === level) && (!type || row.dataset.type === type)
         && (!text || row.textContent.toLowerCase().includes(text));
-      row.hidden = !hit;
-      count += hit ? 1 : 0;
+      row.hidden = !matches;
+      count += matches ? 1 : 0;
     }
     shown.textContent = count + " of " + rows.length + " shown";
   }
@@ -27,7 +27,7 @@
   form.addEventListener("submit", function (event) { event.preventDefault(); });
   window.addEventListener("hashchange", reveal);
   window.addEventListener("beforeprint", function () {
-    for (const fold of document.querySelectorAll("details")) { fold.open = true; }
+    for (const section of document.querySelectorAll("details")) { section.open = true; }
   });
   apply();
   reveal();
