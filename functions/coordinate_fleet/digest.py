@@ -14,7 +14,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError, RoleNotAssumed
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, fit_to_sns_limit
 from driftwarden.notifications.sinks.sns import publish_to_owner
@@ -105,13 +105,9 @@ def publish_digests(
         raise PublishError("; ".join(problems))
 
 
-def _get_stack_id(row: StackRow) -> StackId:
-    return StackId(account=row.account, region=row.region, name=row.stack)
-
-
 def _load_entry(bucket: ReportBucket, run: str, reminders: ReminderIntervals, row: StackRow) -> _DigestEntry:
     """Find what is due as of the stack's last scan, and record that it is about to be alerted."""
-    stack = _get_stack_id(row)
+    stack = row.stack_id
     stored = load_history(bucket, stack)
     history = stored.history
     if not history.updated_at:
@@ -137,7 +133,7 @@ def _record_sent(bucket: ReportBucket, run: str, entry: _DigestEntry) -> None:
     now = entry.stored.history.updated_at
     update_history(
         bucket,
-        _get_stack_id(entry.row),
+        entry.row.stack_id,
         entry.stored,
         lambda latest: mark_sent(latest, entry.pending, run, now),
     )

@@ -63,7 +63,11 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     )
     key = build_fleet_key(name, "latest.json")
     bucket.put(key, report.to_json_bytes())
-    bucket.put(build_fleet_key(name, "latest.html"), render_fleet_page(report), "text/html; charset=utf-8")
+    bucket.put(
+        build_fleet_key(name, "latest.html"),
+        render_fleet_page(report, bucket.get_url),
+        "text/html; charset=utf-8",
+    )
     emit_fleet_metrics(name, report, now)
     if event.digest:
         publish_digests(event, environment, bucket, report)

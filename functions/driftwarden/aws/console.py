@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 from urllib.parse import quote
 
@@ -18,3 +19,9 @@ def build_console_url(region: str, page: str) -> str:
     return (
         f"https://{next(hosts, f'{region}.console.aws.amazon.com')}/{path}?{parameters}{separator}{fragment}"
     )
+
+
+def is_console_url(url: str) -> bool:
+    """Return whether a URL leads to the console. URLs from stored reports are checked before linking."""
+    hosts = "|".join(map(re.escape, ("console.aws.amazon.com", *_HOSTS_BY_REGION_PREFIX.values())))
+    return re.match(rf"https://([a-z0-9-]+\.)?({hosts})/", url) is not None

@@ -22,7 +22,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     ),
     "explain": ("driftwarden explain Shop Orders --who",),
     "history": ("driftwarden history Shop --reports-bucket my-reports",),
-    "index": ("driftwarden index -o index.html",),
+    "index": ("driftwarden index --download drift-report", "driftwarden index -o index.html"),
     "init": ("driftwarden init --subscribe ops@example.com",),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "read": ("driftwarden read Shop Orders",),

@@ -112,6 +112,12 @@ def explain(
     type=click.Path(dir_okay=False, writable=True, path_type=Path),
     help="Write the report into a file.",
 )
+@click.option(
+    "--download",
+    type=click.Path(file_okay=False, writable=True, path_type=Path),
+    metavar="FOLDER",
+    help="Write a browsable copy: the index page and each stack's latest report.",
+)
 @connection_options
 @click.pass_obj
 def index(
@@ -123,19 +129,25 @@ def index(
     fleet_file: Path | None,
     as_json: bool,
     output: Path | None,
+    download: Path | None,
     **options: Any,
 ) -> int:
     """Summarize all stacks as HTML or JSON: severity, age, coverage and owner.
 
     With --fleet, also list unwatched stacks, state buckets and accounts.
     """
-    session = create_session(redactor, options, as_json=True)
-    if reports_dir is None and reports_bucket is None:
-        raise UsageError("Specify --reports-bucket or --reports-dir.")
-    from driftwarden.cli.commands import overview
+    if download and (as_json or output):
+        raise UsageError("--download cannot be combined with --json or --output.")
+    from driftwarden.cli.commands import overview, scanner_data
     from driftwarden.reports.storage.local import ReportFolder
-    from driftwarden.reports.storage.s3 import ReportBucket
 
-    reports = ReportFolder(reports_dir) if reports_dir else ReportBucket(session.clients, str(reports_bucket))
+    session = create_session(redactor, options, as_json=not download)
+    reports = (
+        ReportFolder(reports_dir)
+        if reports_dir
+        else scanner_data.require_reports_bucket(session, reports_bucket, options["deployment"])
+    )
     fleet = load_fleet(fleet_file, options, session) if fleet_file else None
-    return overview.write_fleet_report(session, reports, fleet=fleet, as_html=not as_json, file=output)
+    return overview.write_fleet_report(
+        session, reports, fleet=fleet, as_html=not as_json, file=output, directory=download
+    )

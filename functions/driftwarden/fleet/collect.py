@@ -19,6 +19,7 @@ from driftwarden.fleet.report import (
     build_row_from_history,
     build_row_from_report,
 )
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from driftwarden.reports.storage.latest import load_latest_report
@@ -30,9 +31,14 @@ _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 
 
 def collect_stack_rows(
-    reports: ReportSource, now: datetime, get_owner: Callable[[StackId], str] = lambda _: ""
+    reports: ReportSource,
+    now: datetime,
+    get_owner: Callable[[StackId], str],
+    is_destroyed: Callable[[ScanReport], bool],
 ) -> Iterator[StackRow]:
     """Yield a row for every stack that has a stored report or finding history.
+
+    `is_destroyed` says whether the state behind a report was deleted after that scan.
 
     Raises:
         PublishError: The report storage could not be read.
@@ -41,8 +47,14 @@ def collect_stack_rows(
     def load_row(stack: StackId) -> StackRow | None:
         history, last = load_history(reports, stack).history, load_latest_report(reports, stack)
         if history.updated_at:
-            return build_row_from_history(history, last, now=now, owner=get_owner(stack))
-        return build_row_from_report(last, now=now, owner=get_owner(stack)) if last else None
+            row = build_row_from_history(history, last, now=now, owner=get_owner(stack))
+        elif last:
+            row = build_row_from_report(last, now=now, owner=get_owner(stack))
+        else:
+            return None
+        if last and is_destroyed(last):
+            return row.model_copy(update={"destroyed_at": last.finished_at})
+        return row
 
     stacks = sorted({*reports.list_stacks(HISTORIES), *reports.list_stacks(LATEST)})
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:

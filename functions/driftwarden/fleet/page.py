@@ -2,30 +2,25 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report import GOOD, LEVELS, FleetReport, StackRow
 from driftwarden.reports.formats.rows import compute_finding_key
-from driftwarden.reports.history.lifecycle import TREND_DAYS
 
 MAX_ROWS: Final = 2_000
 """Keeps the page responsive in a browser. The JSON report has all rows."""
 
 
-def render_fleet_page(report: FleetReport) -> bytes:
-    """Render a fleet report as UTF-8 HTML."""
+def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> bytes:
+    """Render a fleet report as UTF-8 HTML. `get_url` turns a row's `report_key` into a link."""
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 
     shown = report.stacks[:MAX_ROWS]
-    generated_at = datetime.fromisoformat(report.generated_at)
-    days = [
-        (generated_at - timedelta(days=days_ago)).date().isoformat()
-        for days_ago in reversed(range(TREND_DAYS))
-    ]
+    days = list(report.daily_counts)
     omitted = report.stacks[MAX_ROWS:]
     return render_page(
         "fleet.html.j2",
@@ -34,7 +29,12 @@ def render_fleet_page(report: FleetReport) -> bytes:
         coverage=_format_coverage(report.totals.checked, report.totals.resources),
         counts=[(level, report.totals.by_level[level]) for level in LEVELS],
         regions=sorted({row.region for row in shown}),
-        stacks=[_build_row_context(row, days) for row in shown],
+        stacks=[
+            _build_row_context(row, days) | {"url": row.report_key and get_url(row.report_key)}
+            for row in shown
+        ],
+        destroyed=[_build_row_context(row, days) for row in report.destroyed[:MAX_ROWS]],
+        chart=_build_chart(report.daily_counts),
         omitted=len(omitted),
         omitted_with_findings=sum(row.level is not None for row in omitted),
         unreadable=[
@@ -51,16 +51,13 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
     trend = [row.days.get(day, "") for day in days]
     scanned = [f"{day}: {level}" for day, level in zip(days, trend, strict=True) if level]
     return {
-        "anchor": f"s-{compute_finding_key(StackId(row.account, row.region, row.stack))}",
+        "anchor": f"s-{compute_finding_key(row.stack_id)}",
         "level": row.level.value if row.level else GOOD,
         "name": escape_controls(row.stack),
         "region": escape_controls(row.region),
         "account": escape_controls(row.account),
         "owner": escape_controls(row.owner),
-        "finding_counts": ", ".join(
-            f"{row.levels[level]:,} {level.value}" for level in SeverityLevel if level in row.levels
-        )
-        or "nothing open",
+        "finding_counts": _format_counts(row.levels),
         "problem": escape_controls(row.problem),
         "since": row.oldest_finding,
         "scanned": row.scanned_at,
@@ -68,6 +65,25 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
         "trend": [level if level in LEVELS else "none" for level in trend],
         "trend_text": "Highest severity by day: " + ("; ".join(scanned) or "no scan"),
     }
+
+
+def _build_chart(daily_counts: Mapping[str, Mapping[SeverityLevel, int]]) -> dict[str, Any]:
+    """Lay out one stacked bar per day, critical at the bottom. The SVG's units are days and findings."""
+    peak = max((sum(counts.values()) for counts in daily_counts.values()), default=0)
+    days = []
+    for x, (date, counts) in enumerate(daily_counts.items()):
+        y, segments = peak, []
+        for level in SeverityLevel:
+            if height := counts.get(level):
+                y -= height
+                segments.append((level.value, y, height))
+        days.append({"x": x, "date": date, "segments": segments, "counts": _format_counts(counts)})
+    return {"peak": peak, "days": days, "levels": [level.value for level in SeverityLevel]}
+
+
+def _format_counts(counts: Mapping[SeverityLevel, int]) -> str:
+    parts = (f"{counts[level]:,} {level.value}" for level in SeverityLevel if level in counts)
+    return ", ".join(parts) or "nothing open"
 
 
 def _format_coverage(checked: int | None, resources: int | None) -> str:

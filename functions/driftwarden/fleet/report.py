@@ -21,6 +21,7 @@ from driftwarden.reports.document import ScanReport, ToolInfo
 from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.lifecycle import TREND_DAYS, apply_scan
 from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
 from driftwarden.version import __version__
 
 
@@ -34,6 +35,9 @@ class StackRow(JsonModel):
         checked: Number of those that were fully compared.
         problem: Why the stack was not scanned.
         days: Highest severity, or `good`, for each of the last 30 days.
+        daily_counts: `levels` after the last scan of each recent day on which the stack was scanned.
+        report_key: Key of the latest report: its HTML page if it has findings, otherwise the JSON.
+        destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
     """
 
     account: str
@@ -49,6 +53,13 @@ class StackRow(JsonModel):
     oldest_finding: str = ""
     problem: str = ""
     days: dict[str, str] = Field(default={})
+    daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
+    report_key: str = ""
+    destroyed_at: str = ""
+
+    @property
+    def stack_id(self) -> StackId:
+        return StackId(self.account, self.region, self.stack)
 
 
 class UnreadableSource(JsonModel):
@@ -85,7 +96,11 @@ class FleetTotals(JsonModel):
 
 
 class FleetReport(JsonModel):
-    """The status of all stacks in a fleet, most severe first."""
+    """The status of all stacks in a fleet, most severe first.
+
+    `destroyed` lists the stacks destroyed in the last 30 days; they are not in `stacks` or `totals`.
+    `dailyCounts` has the open findings of all stacks by severity at the end of each of those days (UTC).
+    """
 
     schema_version: Literal[2]
     tool: ToolInfo
@@ -94,6 +109,8 @@ class FleetReport(JsonModel):
     stacks: list[StackRow]
     unreadable: list[UnreadableSource]
     unwatched: list[UnwatchedItem]
+    destroyed: list[StackRow] = Field(default=[])
+    daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
 
     def to_json_bytes(self) -> bytes:
         """Serialize as indented JSON, omitting default values."""
@@ -134,7 +151,17 @@ def build_row_from_history(
         if last_report and last_report.error
         else "",
         days={day: level for day, level in history.days.items() if day >= first_day},
+        daily_counts=history.daily_counts,
+        report_key=_get_report_key(last_report) if last_report else "",
+        destroyed_at=history.destroyed_at,
     )
+
+
+def _get_report_key(report: ScanReport) -> str:
+    # A scanner always stores the HTML page if findings are open.
+    if report.report and report.finding_history:
+        return build_html_key(build_report_key(report.stack_id, report.finished_at, report.scan_id))
+    return build_latest_key(report.stack_id)
 
 
 def build_row_from_report(last_report: ScanReport, *, now: datetime, owner: str = "") -> StackRow:
@@ -166,7 +193,9 @@ def build_fleet_report(
     unwatched: Iterable[UnwatchedItem] = (),
 ) -> FleetReport:
     """Sort the rows by severity and compute the totals. All text must already be redacted."""
-    stacks = sorted(rows, key=_get_sort_key)
+    rows = sorted(rows, key=_get_sort_key)
+    stacks = [row for row in rows if not row.destroyed_at]
+    days = [(now - timedelta(days=age)).date().isoformat() for age in reversed(range(TREND_DAYS))]
     worst = Counter(row.level.value if row.level else GOOD for row in stacks)
     return FleetReport(
         schema_version=2,
@@ -185,7 +214,28 @@ def build_fleet_report(
         stacks=stacks,
         unreadable=[*unreadable],
         unwatched=[*unwatched],
+        destroyed=[
+            row.model_copy(update={"level": None, "levels": {}})
+            for row in rows
+            if row.destroyed_at >= days[0]
+        ],
+        daily_counts=_sum_daily_counts(rows, days),
     )
+
+
+def _sum_daily_counts(rows: Iterable[StackRow], days: list[str]) -> dict[str, dict[SeverityLevel, int]]:
+    """Add up the stacks' open findings per day. A day without a scan keeps the previous numbers."""
+    totals: dict[str, Counter[SeverityLevel]] = {day: Counter() for day in days}
+    for row in rows:
+        known = row.daily_counts | {days[-1]: row.levels}
+        counts: dict[SeverityLevel, int] = {}
+        for day in sorted({*known, *days}):
+            if row.destroyed_at and day >= row.destroyed_at[:10]:
+                break
+            counts = known.get(day, counts)
+            if day in totals:
+                totals[day].update(counts)
+    return {day: dict(total) for day, total in totals.items()}
 
 
 def _get_sort_key(row: StackRow) -> tuple[Any, ...]:

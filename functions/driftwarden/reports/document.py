@@ -268,6 +268,7 @@ class ScanReport(JsonModel):
 
     `scannedResources` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
     `uncomparedPaths` lists, by logical id, the child collections that could not be listed.
+    `destroyed` marks the last, empty report of a nested or fleet stack whose state was deleted.
     """
 
     schema_version: Literal[2]
@@ -286,6 +287,7 @@ class ScanReport(JsonModel):
     reasons: list[NotComparedReason] = Field(default=[])
     error: ScanFailure | None = None
     during_deployment: str = ""
+    destroyed: bool = False
     snapshot_reset: bool = False
     snapshot_id: str = ""
     uncompared_paths: dict[str, list[str]] = Field(default={})

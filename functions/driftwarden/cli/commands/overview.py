@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
@@ -13,10 +14,50 @@ from driftwarden.cli.commands.accounts import (
     select_fleet_stacks,
 )
 from driftwarden.cli.commands.session import CommandSession
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import StackRef
 from driftwarden.fleet.collect import collect_stack_rows, find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.download import download_pages
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import UnreadableSource, UnwatchedItem, build_fleet_report
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.s3 import ReportSource
+from driftwarden.state.store import StateStore
+
+
+class _StateCheck:
+    """Detects stacks that were destroyed after their last scan, with one listing per state location."""
+
+    def __init__(self, session: CommandSession, listings: Sequence[StateBucketListing]) -> None:
+        self._session = session
+        self._clients = {
+            item.session.clients.account_id: item.session.clients for item in listings if not item.error
+        }
+        self._stacks: dict[tuple[str, str, str], set[StackRef] | None] = {}
+        self._lock = threading.Lock()
+
+    def is_destroyed(self, report: ScanReport) -> bool:
+        """Return True only if the stack's state location can be listed and lacks the stack."""
+        if report.state is None or f"/{report.stack}/" not in report.state.key:
+            return False
+        location = (report.account, report.state.bucket, report.state.key.rpartition(f"/{report.stack}/")[0])
+        with self._lock:
+            if location not in self._stacks:
+                self._stacks[location] = self._list_stacks(*location)
+        stacks = self._stacks[location]
+        # Unreadable legacy state is listed without a region.
+        return stacks is not None and stacks.isdisjoint(
+            StackRef(report.stack, region) for region in (report.region, "")
+        )
+
+    def _list_stacks(self, account: str, bucket: str, prefix: str) -> set[StackRef] | None:
+        try:
+            clients = self._clients.get(account, self._session.clients)
+            if clients.account_id == account:
+                return set(StateStore(clients, bucket=bucket, prefix=prefix).list_stacks())
+        except DriftwardenError as error:
+            self._session.out.warn(f"stacks destroyed since their last scan may still be listed. {error}")
+        return None
 
 
 def write_fleet_report(
@@ -26,8 +67,12 @@ def write_fleet_report(
     fleet: FleetContext | None,
     as_html: bool,
     file: Path | None,
+    directory: Path | None,
 ) -> int:
-    """Write the fleet report as HTML or JSON. Unwatched stacks are listed only if `fleet` is given."""
+    """Write the fleet report as HTML or JSON, or with all stack reports into `directory`.
+
+    Unwatched stacks are listed only if `fleet` is given.
+    """
     now = datetime.now(UTC)
     listings = list_state_buckets(fleet) if fleet else []
     owners = {
@@ -35,8 +80,9 @@ def write_fleet_report(
         for entry in select_fleet_stacks(listings, ())
         for ref in entry.refs
     }
-    rows = list(collect_stack_rows(reports, now, lambda stack: owners.get(stack, "")))
-    watched = {(row.account, row.region, row.stack) for row in rows}
+    states = _StateCheck(session, listings)
+    rows = list(collect_stack_rows(reports, now, lambda stack: owners.get(stack, ""), states.is_destroyed))
+    watched = {(row.account, row.region, row.stack) for row in rows if not row.destroyed_at}
     coverage_gaps = [
         *_find_unreadable_sources(session, listings),
         *(
@@ -52,7 +98,11 @@ def write_fleet_report(
         unreadable=[entry for entry in coverage_gaps if isinstance(entry, UnreadableSource)],
         unwatched=[entry for entry in coverage_gaps if isinstance(entry, UnwatchedItem)],
     )
-    session.out.write_document([render_fleet_page(report) if as_html else report.to_json_bytes()], file)
+    if directory:
+        session.out.print_line(f"Open {download_pages(report, reports, directory).resolve().as_uri()}")
+    else:
+        document = render_fleet_page(report, reports.get_url) if as_html else report.to_json_bytes()
+        session.out.write_document([document], file)
     return 0
 
 

@@ -6,13 +6,15 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.aws.console import is_console_url
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.reports.formats.rows import FindingRow, ReportView
+from driftwarden.reports.formats.value_diff import format_diff_side
+from driftwarden.reports.history.model import TrackedFinding
 
-_MAX_VALUE_LINES: Final = 400
+_EXPECTED_LABELS: Final = {"templateMismatch": "Template", "changedSinceSnapshot": "Snapshot"}
 _KIND_LABELS: Final = {
     "drifted": "differs from the recorded state",
     "undeclared": "added outside the template",
@@ -22,15 +24,30 @@ _KIND_LABELS: Final = {
 }
 
 
-def render(scans: Sequence[ReportView]) -> bytes:
-    """Render all stacks as one HTML page."""
+def render(
+    scans: Sequence[ReportView], *, index_url: str = "", open_findings: Sequence[TrackedFinding] = ()
+) -> bytes:
+    """Render all stacks as one HTML page.
+
+    Args:
+        scans: The redacted results.
+        index_url: Target of the link back to the index page, if there is one.
+        open_findings: Findings from the history. Those that the scans do not show are listed separately.
+    """
     from driftwarden.reports.html_page import render_page
 
     rows = [row for scan in scans for row in scan.rows]
     counts = Counter(row.severity for row in rows)
     first = scans[0] if scans else None
+    shown = {row.key for row in rows}
     return render_page(
         "report.html.j2",
+        index_url=index_url,
+        other_findings=[
+            escape_controls(f"{finding.level.value}: {finding.logical_id} {finding.path}")
+            for finding in open_findings
+            if finding.type and finding.key not in shown
+        ],
         names=_format_title(scans),
         account=first.account if first else "",
         finished=format_timestamp(first.finished) if first else "",
@@ -49,7 +66,7 @@ def _format_title(scans: Sequence[ReportView]) -> str:
 
 
 def _build_stack_context(scan: ReportView) -> dict[str, Any]:
-    groups = list(_build_groups(scan.stack))
+    groups = list(_build_groups(scan))
     summary, css_class = _summarize(scan)
     return {
         "name": escape_controls(scan.name),
@@ -66,7 +83,10 @@ def _summarize(scan: ReportView) -> tuple[str, str]:
     stack = scan.stack
     checked = len(stack["clean"])
     if scan.rows:
-        return f"{len(scan.rows):,} findings, most severe first; {checked:,} resources are in sync.", ""
+        return (
+            f"Findings: {len(scan.rows):,}, most severe first. Resources in sync: {len(_list_in_sync(scan)):,}.",
+            "",
+        )
     if stack["notCompared"] or stack["notSupported"]:
         return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
     if not checked:
@@ -75,6 +95,8 @@ def _summarize(scan: ReportView) -> tuple[str, str]:
 
 
 def _build_row_context(row: FindingRow) -> dict[str, Any]:
+    # Deployed scanners report additions in the `drifted` group.
+    is_addition = row.kind == "drifted" and "stateValue" not in row.sides
     return {
         "key": row.key,
         "level": row.severity.value,
@@ -82,8 +104,13 @@ def _build_row_context(row: FindingRow) -> dict[str, Any]:
         "actor": row.changed_by,
         "logical_id": escape_controls(row.logical_id),
         "type": escape_controls(row.resource_type),
+        "physical_id": escape_controls(row.physical_id),
+        "console_url": row.console_url if is_console_url(row.console_url) else "",
+        "next_steps": [
+            (escape_controls(step.text), escape_controls(step.command)) for step in row.next_steps
+        ],
         "path": escape_controls(row.path),
-        "kind": _KIND_LABELS[row.kind],
+        "kind": _KIND_LABELS["undeclared" if is_addition else row.kind],
         "reason": escape_controls(row.reason),
         "rule_ids": ", ".join((row.rule, *row.controls)) if row.rule else "",
         "sides": list(_build_diff(row)) if row.kind != "deleted" else [],
@@ -91,32 +118,22 @@ def _build_row_context(row: FindingRow) -> dict[str, Any]:
 
 
 def _build_diff(row: FindingRow) -> Iterator[dict[str, Any]]:
-    """Yield the recorded and live values as `(diff marker, line)` pairs."""
-    # Imported lazily: a clean stack has no diffs.
-    from difflib import SequenceMatcher
-
-    before, after = (_format_value_lines(row.sides, name) for name in ("stateValue", "awsValue"))
-    left: list[tuple[str, str]] = []
-    right: list[tuple[str, str]] = []
-    for tag, i, j, k, m in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
-        same = tag == "equal"
-        left += [("" if same else "-", line) for line in before[i:j]]
-        right += [("" if same else "+", line) for line in after[k:m]]
-    yield {"name": "Recorded", "lines": left or [("", "(nothing)")]}
-    yield {"name": "Live", "lines": right or [("", "(nothing)")]}
+    """Yield the expected side and the live side."""
+    expected, live = (row.sides.get(name, ABSENT) for name in ("stateValue", "awsValue"))
+    label = _EXPECTED_LABELS.get(row.kind, "Expected")
+    yield {"name": label, "marker": "-", "css_class": "removed", "lines": format_diff_side(expected, live)}
+    yield {"name": "Live", "marker": "+", "css_class": "added", "lines": format_diff_side(live, expected)}
 
 
-def _format_value_lines(sides: Mapping[str, Any], name: str) -> list[str]:
-    if name not in sides:
-        return []
-    lines = dumps(sides[name], indent=True).decode().split("\n")
-    if len(lines) > _MAX_VALUE_LINES:
-        omitted = len(lines) - _MAX_VALUE_LINES
-        return [*lines[:_MAX_VALUE_LINES], f"... ({omitted:,} more lines; see the JSON report)"]
-    return lines
+def _list_in_sync(scan: ReportView) -> list[Mapping[str, Any]]:
+    """List the resources without findings. cdkd's `clean` group includes additions and mismatches."""
+    with_findings = {row.logical_id for row in scan.rows}
+    return [entry for entry in scan.stack["clean"] if entry["logicalId"] not in with_findings]
 
 
-def _build_groups(stack: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _build_groups(scan: ReportView) -> Iterator[dict[str, Any]]:
+    stack = scan.stack
+
     def format_entry(entry: Mapping[str, Any], suffix: str = "") -> str:
         return escape_controls(f"{entry['logicalId']} ({entry['type']}){suffix}")
 
@@ -156,7 +173,7 @@ def _build_groups(stack: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         ("NoEcho values, which cannot be compared", masked, False),
         ("Drift unknown: unsupported resource type", list(map(format_entry, stack["notSupported"])), False),
         ("No properties to compare", list(map(format_entry, stack["skipped"])), False),
-        ("In sync", list(map(format_entry, stack["clean"])), False),
+        ("In sync", list(map(format_entry, _list_in_sync(scan))), False),
     )
     for title, entries, is_open in groups:
         if entries:

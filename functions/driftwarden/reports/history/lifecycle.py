@@ -6,10 +6,12 @@ compared, its state becomes unknown, never resolved.
 
 import hashlib
 import re
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Final
 
+from driftwarden.core.errors import StateNotFound
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SeverityLevel
@@ -63,9 +65,27 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "scan_id": document.scan_id,
             "findings": findings,
             "scanned_at": before.scanned_at if document.is_partial else now,
+            "state_uri": f"s3://{state.bucket}/{state.key}"
+            if (state := document.state)
+            else before.state_uri,
+            "destroyed_at": (before.destroyed_at or now) if _is_destroyed(before, document) else "",
         }
     )
-    return after.model_copy(update={"days": _update_daily_severity(before, after, now)})
+    counts = before.daily_counts | {now[:10]: dict(Counter(finding.level for finding in after.open_findings))}
+    return after.model_copy(
+        update={
+            "days": _update_daily_severity(before, after, now),
+            "daily_counts": dict(sorted(counts.items())[-TREND_DAYS:]),
+        }
+    )
+
+
+def _is_destroyed(history: FindingHistory, document: ScanReport) -> bool:
+    """Return whether the state is gone from where it was last read. A wrong name or prefix does not count."""
+    error = document.error
+    if error and error.error_class == StateNotFound.__name__:
+        return bool(history.state_uri) and history.state_uri in error.message
+    return document.destroyed
 
 
 def _requires_full_scan(previous: TrackedFinding | None, document: ScanReport) -> bool:

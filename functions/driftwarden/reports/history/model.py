@@ -47,6 +47,7 @@ END_REASONS: Final = {
     FindingState.REMOVED: "the resource left the stack",
 }
 
+_Date = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
 
@@ -164,6 +165,10 @@ class FindingHistory(LenientModel):
         pending_notices: Notices that have not been alerted yet.
         active_notices: Notices that the last scan reported. They are not alerted again while they last.
         days: Highest severity by `YYYY-MM-DD` date.
+        daily_counts: Open findings by severity after the last scan of each date.
+        state_uri: Where the stack's state was last read.
+        destroyed_at: When a scan first found that state deleted; empty while it exists.
+        nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
         failing_sinks: Time of the last delivery failure alert, by sink name.
     """
 
@@ -177,7 +182,11 @@ class FindingHistory(LenientModel):
     scanned_at: Timestamp | Literal[""] = ""
     deferred_since: Timestamp | None = None
     findings: list[TrackedFinding] = Field(default=[])
-    days: dict[Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d$")], str] = Field(default={})
+    days: dict[_Date, str] = Field(default={})
+    daily_counts: dict[_Date, dict[SeverityLevel, Annotated[int, Field(ge=0, lt=2**32)]]] = Field(default={})
+    state_uri: str = ""
+    destroyed_at: Timestamp | Literal[""] = ""
+    nested: list[str] = Field(default=[])
     rules: dict[str, str] | None = None
     pending_notices: list[Notice] = Field(default=[])
     active_notices: list[Notice] = Field(default=[])

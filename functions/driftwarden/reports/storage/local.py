@@ -36,3 +36,7 @@ class ReportFolder:
         """Return a file's contents and an empty ETag, or None if it does not exist."""
         path = self._path / key
         return (path.read_bytes(), "") if path.is_file() else None
+
+    def get_url(self, key: str) -> str:
+        """Return a file's URL."""
+        return (self._path / key).resolve().as_uri()

@@ -37,6 +37,9 @@ class ReportSource(Protocol):
     def get(self, key: str) -> tuple[bytes, str] | None:
         """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
 
+    def get_url(self, key: str) -> str:
+        """Return a link to an object for a browser."""
+
 
 class ReportBucket:
     """The S3 reports bucket. `owner` is sent as `ExpectedBucketOwner`.
@@ -67,6 +70,10 @@ class ReportBucket:
     def get_location(self, key: str) -> ReportLocation:
         """Return the location of an object, for use in links."""
         return ReportLocation(bucket=self.name, key=key, region=self.region)
+
+    def get_url(self, key: str) -> str:
+        """Return an object's URL in the S3 console, because the bucket is private."""
+        return self.get_location(key).console_url
 
     def store_latest(self, document: ScanReport) -> None:
         """Overwrite the stack's report under `latest/`."""

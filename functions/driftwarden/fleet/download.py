@@ -1,0 +1,52 @@
+"""Writes a browsable copy of the reports: an index page that links to one page per stack."""
+
+from __future__ import annotations
+
+import re
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import FleetReport, StackRow
+from driftwarden.reports.formats import html
+from driftwarden.reports.formats.rows import ReportView, compute_finding_key
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.latest import load_latest_report
+from driftwarden.reports.storage.s3 import ReportSource
+
+_MAX_WORKERS: Final = 16
+_MAX_NAME_LENGTH: Final = 80
+
+
+def download_pages(report: FleetReport, reports: ReportSource, directory: Path) -> Path:
+    """Write `index.html`, `index.json` and `stacks/*.html`, and return the path of the index page.
+
+    Links are relative, so the directory can be moved or shared.
+
+    Raises:
+        PublishError: The reports could not be read.
+        OSError: A file could not be written.
+    """
+    (directory / "stacks").mkdir(parents=True, exist_ok=True)
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        paths = pool.map(partial(_write_stack_page, reports, directory), report.stacks)
+        urls = {row.report_key: path for row, path in zip(report.stacks, paths, strict=True)}
+    (directory / "index.json").write_bytes(report.to_json_bytes())
+    index = directory / "index.html"
+    index.write_bytes(render_fleet_page(report, lambda key: urls[key]))
+    return index
+
+
+def _write_stack_page(reports: ReportSource, directory: Path, row: StackRow) -> str:
+    """Return the page's relative path, or "" if the last scan failed. The index shows that error."""
+    last = load_latest_report(reports, row.stack_id)
+    if last is None or (view := ReportView.from_scan_report(last)) is None:
+        return ""
+    # Stack names are untrusted, and repeat across accounts and regions.
+    name = re.sub(r"[^A-Za-z0-9-]", "_", row.stack)[:_MAX_NAME_LENGTH]
+    path = f"stacks/{name}-{compute_finding_key(row.stack_id)[:12]}.html"
+    findings = load_history(reports, row.stack_id).history.open_findings
+    (directory / path).write_bytes(html.render([view], index_url="../index.html", open_findings=findings))
+    return path
