@@ -145,5 +145,5 @@ lock: .venv/.stamp
 	@$(PY) .ci/install_cdk.py --lock
 
 clean:
-	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks dist infra/cdk.out functions/*.egg-info
+	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks demo-report dist infra/cdk.out functions/*.egg-info
 	@find functions infra tests -name __pycache__ -type d -prune -exec rm -rf {} +

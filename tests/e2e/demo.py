@@ -1,127 +1,108 @@
-"""`make demo`: watch Driftwarden find drift in real stacks, from the edit in the console to the alert.
-
-Everything runs on this machine, on an AWS emulator that is started for it and stopped afterwards.
-"""
+"""`make demo`: detect, report and revert drift on a local AWS emulator."""
 
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from textwrap import indent
+from typing import Final
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from driftwarden.notifications.alert.text import format_alert_text, format_counts
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS, apply_edits
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.emulator import ROOT, Emulator
 from tests.e2e.gate import GateDriver
 from tests.e2e.sample_stacks import SampleStacks
 
+REPORT_DIRECTORY: Final = ROOT / "demo-report"
+
 
 class ProgressPrinter:
-    """Says what happens, with the seconds since the start."""
+    """Prints numbered steps with the elapsed time."""
 
     def __init__(self) -> None:
         self._start = time.monotonic()
         self._step = 0
 
     def print_step(self, text: str) -> None:
-        """The next step, in plain words."""
+        """Print the heading of the next step."""
         self._step += 1
         print(f"\n[{time.monotonic() - self._start:5.1f} s] {self._step}. {text}", flush=True)
 
     def print_detail(self, text: str) -> None:
-        """Something that belongs to the step."""
-        for line in text.splitlines():
-            print(f"          {line}", flush=True)
+        """Print indented output below the current step."""
+        print(indent(text.rstrip(), " " * 10), flush=True)
 
 
 def main() -> int:
-    """Run the demonstration; answers the exit status."""
+    """Run the demo. Return 0 if every step had the expected result."""
     progress = ProgressPrinter()
-    progress.print_step(
-        "Starting an AWS emulator on this machine (MiniStack, IAM enforced; nothing leaves this machine)"
-    )
+    progress.print_step("Start a local AWS emulator (MiniStack, with IAM enforced)")
     with Emulator() as emulator:
-        progress.print_detail(f"it answers at {emulator.endpoint}")
-        return _show(emulator, progress)
+        deployment = Deployment(emulator)
+        _deploy_and_scan(emulator, deployment, progress)
+        gate = GateDriver(emulator=emulator, deployment=deployment)
+        succeeded = _show_reports(gate, progress) and _revert(gate, progress)
+        progress.print_step("Stop the emulator")
+    if not succeeded:
+        print("\nThe demo failed. See the output above.", file=sys.stderr)
+        return 1
+    print(f"\nOpen the report from before the revert: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
+    return 0
 
 
-def _show(emulator: Emulator, progress: ProgressPrinter) -> int:
-    progress.print_step("Creating three stacks, with the state records that the deploy tool would write")
-    world = SampleStacks(emulator)
-    world.build()
-    for stack in world.stacks.values():
+def _deploy_and_scan(emulator: Emulator, deployment: Deployment, progress: ProgressPrinter) -> None:
+    progress.print_step("Create sample stacks and their cdkd state files")
+    samples = SampleStacks(emulator)
+    samples.build()
+    for stack in samples.stacks.values():
         progress.print_detail(f"{stack.name}: {', '.join(stack.resources)}")
 
-    progress.print_step(
-        "Deploying Driftwarden itself with the CDK: a scanner Lambda per stack, on a schedule of one minute"
-    )
-    deployment = Deployment(emulator)
+    progress.print_step("Deploy Driftwarden with the CDK (the slowest step)")
+    progress.print_detail("One scanner per stack, a reports bucket, an alerts topic and the approval gate")
     deployment.deploy()
-    deployment.scan_every_minute(world.stacks)
-    progress.print_detail("and the approval gate: two state machines, four functions, a topic of its own")
-    progress.print_detail("reports go to S3, alerts to an SNS topic that a queue is subscribed to")
 
-    progress.print_step("Changing live resources by hand, behind the state's back")
-    apply_edits(emulator, world)
+    progress.print_step("Change live resources outside cdkd")
+    apply_edits(emulator, samples)
     for edit in EDITS:
         progress.print_detail(f"{edit.stack}/{edit.logical_id}: {edit.description}")
 
-    progress.print_step(
-        "Waiting for the schedule to start the scanners, and for their alerts (a minute or two)"
-    )
+    progress.print_step("Run the scanners now instead of waiting for their schedule")
+    with ThreadPoolExecutor() as pool:
+        for response in pool.map(deployment.scan, samples.stacks):
+            if "summary" not in response:
+                raise RuntimeError(f"A scan did not complete: {response}")
+            progress.print_detail(f"{response['stack']}: {format_counts(response['summary']) or 'no drift'}")
+
     alerts = deployment.wait_for_alerts({edit.stack for edit in EDITS})
-    progress.print_step("The alerts: what the mail says, and the JSON that the on-call queue received")
-    for name in sorted(alerts):
-        progress.print_detail(
-            f"{format_alert_text(alerts[name].body)}\n\n{json.dumps(alerts[name].body)[:300]}...\n\n"
-        )
-
-    progress.print_step("The reports in S3")
-    for name in world.stacks:
-        report = deployment.get_latest_report(name)
-        progress.print_detail(
-            f"s3://{deployment.outputs['ReportsBucket']}/latest/{ACCOUNT}/{REGION}/{name}.json"
-        )
-        progress.print_detail(f"    exit status {report['exitStatus']}: {_format_summary(report['summary'])}")
-
-    progress.print_step("The same on the command line: driftwarden drift --all")
-    result = subprocess.run(
-        ["driftwarden", "drift", "--all"],
-        env=emulator.environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    progress.print_detail(result.stdout + result.stderr)
-    progress.print_detail(f"exit status {result.returncode} (1 means drift)")
-    undone = _revert(GateDriver(emulator=emulator, deployment=deployment), progress)
-    progress.print_step("Stopping the emulator. Everything that was started is gone.")
-    return 0 if result.returncode == 1 and undone else 1
+    progress.print_step(f"Read the alert for Network, one of {len(alerts)} that were sent")
+    progress.print_detail(format_alert_text(alerts["Network"].body))
 
 
-def _format_summary(summary: dict[str, int]) -> str:
-    found = format_counts(summary) or "no drift"
-    return f"{summary['checked']} of {summary['resources']} resources checked, {found}"
+def _show_reports(gate: GateDriver, progress: ProgressPrinter) -> bool:
+    """Return whether the CLI found drift and saved the HTML report."""
+    progress.print_step("Check from the command line: driftwarden drift --all")
+    drift = gate.run_cli("drift", "--all")
+    progress.print_detail(f"{drift.out}{drift.err}Exit status {drift.status} (1 means drift)")
+
+    progress.print_step(f"Save the HTML report: driftwarden index --download {REPORT_DIRECTORY.name}")
+    download = gate.run_cli("index", "--download", str(REPORT_DIRECTORY))
+    progress.print_detail(download.out + download.err)
+    return drift.status == 1 and download.status == 0
 
 
-def _revert(operators: GateDriver, progress: ProgressPrinter) -> bool:
-    """Through the approval gate: one of two changes in the stack Network is undone, and the other is not."""
-    progress.print_step(
-        "Asking for a revert of Network: the state machine `revert` plans, and asks for approval"
-    )
-    run = operators.open("Network")
-    progress.print_detail(f"plan {run.plan_id}, held by {run.execution}")
-    progress.print_step("The approval notice, as the approvers received it")
-    progress.print_detail(operators.render_notification("approvalWanted", run))
+def _revert(gate: GateDriver, progress: ProgressPrinter) -> bool:
+    """Approve one of Network's two drifted resources, and return whether only that one was reverted."""
+    progress.print_step("Request a revert of Network. The approvers receive this plan")
+    run = gate.open("Network")
+    progress.print_detail(gate.render_notification("approvalWanted", run))
 
-    progress.print_step(
-        "Approving one resource of the two, as the notice says: `decide` is started with this input"
-    )
+    progress.print_step("Approve only WebGroup, by starting the `decide` state machine with this input")
     decision = {
         "planId": run.plan_id,
         "decision": "approve",
@@ -129,21 +110,19 @@ def _revert(operators: GateDriver, progress: ProgressPrinter) -> bool:
         "reason": "close ssh",
     }
     progress.print_detail(json.dumps(decision))
-    decided = operators.wait_for_execution(operators.start("DecideStateMachineArn", decision))
+    decided = gate.wait_for_execution(gate.start("DecideStateMachineArn", decision))
     progress.print_detail(f"{decided['status']}: {decided.get('output') or decided.get('cause')}")
 
-    progress.print_step("Execution, and verification by reading once more")
-    ended = operators.wait_for_execution(run.execution)
-    progress.print_detail(f"the execution went through: {' -> '.join(operators.list_states(run.execution))}")
-    progress.print_detail(operators.render_notification("reverted", run))
+    progress.print_step("Wait for the gate to revert the resource and verify the result")
+    execution = gate.wait_for_execution(run.execution)
+    progress.print_detail(gate.render_notification("reverted", run))
 
-    progress.print_step("The record of it: driftwarden revert show")
-    progress.print_detail(operators.run_cli("revert", "show", run.plan_id).out)
-    progress.print_step(
-        "A second scan: what was approved is as recorded again, and exactly the other one is left"
-    )
-    progress.print_detail(operators.run_cli("drift", "Network", "--undeclared", "drift").out)
-    return bool(ended["status"] == "SUCCEEDED" and operators.list_drifted("Network") == ["PrivateSubnet"])
+    progress.print_step("Show the audit record: driftwarden revert show")
+    progress.print_detail(gate.run_cli("revert", "show", run.plan_id).out)
+
+    progress.print_step("Scan again. Only PrivateSubnet, which was not approved, still has drift")
+    progress.print_detail(gate.run_cli("drift", "Network", "--undeclared", "drift").out)
+    return bool(execution["status"] == "SUCCEEDED" and gate.list_drifted("Network") == ["PrivateSubnet"])
 
 
 if __name__ == "__main__":
