@@ -29,7 +29,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     """Write one scan event per stack to S3, and report removed stacks and unreadable sources.
 
     Returns:
-        `found`, the number of stacks, and the `bucket` and key (`stacks`) of the JSON Lines file.
+        `found`, the number of scans, and the `bucket` and key (`stacks`) of the JSON Lines file.
 
     Raises:
         PublishError: An S3 or SNS call failed.
@@ -41,9 +41,11 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     changes = refresh_inventory(
         name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
     )
-    items = b"".join(
-        dumps(_build_scan_event(member, event)) + b"\n" for member in interleave_members(changes.discovered)
-    )
+    scans = [
+        *(_build_scan_event(member, event) | {"allowDestroyed": True} for member in changes.destroyed),
+        *(_build_scan_event(member, event) for member in interleave_members(changes.discovered)),
+    ]
+    items = b"".join(dumps(scan) + b"\n" for scan in scans)
     stacks_key = build_run_key(name, event.run, "stacks.jsonl")
     bucket.put(stacks_key, items, "application/jsonl")
     if changes.needs_notification or corruption:
@@ -55,7 +57,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     # Saved last, so that a failed notification is sent again by the next run.
     bucket.put(build_fleet_key(name, "inventory.json"), changes.inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
-    return {"found": len(changes.discovered), "bucket": bucket.name, "stacks": stacks_key}
+    return {"found": len(scans), "bucket": bucket.name, "stacks": stacks_key}
 
 
 def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[StateSource]:

@@ -58,6 +58,8 @@ class ScanEvent(BaseModel):
         owner_tag: Key of the tag that names the stack's owner.
         digest: Suppress the alert because the caller publishes a digest.
         nested: Also scan nested stacks. Fleets disable this, because they discover them as members.
+        allow_destroyed: If the state is gone, close the findings instead of failing. Set for stacks that were
+            discovered, not listed in the configuration.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
         shard_resources: Maximum resources per invocation. Larger stacks are split into shards.
@@ -77,6 +79,7 @@ class ScanEvent(BaseModel):
     connections: IntegrationSettings | None = None
     digest: bool = False
     nested: bool = True
+    allow_destroyed: bool = False
     scheduled_time: str | None = None
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)

@@ -6,8 +6,10 @@ from collections import deque
 from collections.abc import Callable, Collection
 from typing import Any, TypeAlias
 
-from driftwarden.core.errors import DriftwardenError, StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.errors import DriftwardenError, PublishError, StateError, StateNotFound
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.reports.history.store import load_history, update_history
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.store import StateStore
 from runtime.function import logger
 
@@ -26,6 +28,28 @@ def find_nested_stacks(store: StateStore, ref: StackRef) -> list[StackRef]:
         for record in store.load(ref).records.values()
         if record.resource_type == "AWS::CloudFormation::Stack"
     ]
+
+
+def is_declared_by_parent(store: StateStore, ref: StackRef) -> bool:
+    """Return whether a parent still records the stack, in which case missing state is an error."""
+    parent, _, logical_id = ref.name.rpartition("~")
+    try:
+        return bool(parent) and logical_id in store.load(StackRef(parent, ref.region)).records
+    except StateNotFound:
+        return False
+
+
+def forget_nested_stack(bucket: ReportBucket, root: StackId, name: str) -> None:
+    """Stop scanning a destroyed nested stack. If the write fails, the next scan repeats it."""
+    try:
+        update_history(
+            bucket,
+            root,
+            load_history(bucket, root),
+            lambda history: history.model_copy(update={"nested": sorted(set(history.nested) - {name})}),
+        )
+    except PublishError as error:
+        logger.warning("%s", error)
 
 
 def scan_with_nested(root: StackRef, scan: StackScan, excluded: Collection[str]) -> dict[str, Any]:

@@ -6,9 +6,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.errors import ConfigurationError, StateNotFound
 from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import StackRef, StackReport, StackState
+from driftwarden.core.model import StackRef, StackReport, StackState, StateOrigin
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots import SnapshotStore
 from driftwarden.scan.stack import ScanSettings, scan_stacks
@@ -17,7 +17,7 @@ from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.store import StateStore
 from runtime.scan_event import ScanEvent
-from scan_stack.nested import find_nested_stacks
+from scan_stack.nested import find_nested_stacks, is_declared_by_parent
 from scan_stack.partial import SkippedScan, postpone_if_deploying, select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 from scan_stack.shards import ShardPlan, needs_sharding, select_shard_resources
@@ -30,6 +30,7 @@ class CompletedScan:
     report: StackReport
     attributor: Attributor | None
     rules: tuple[FileRule, ...] = ()
+    is_destroyed: bool = False
 
 
 def run_scan(
@@ -58,10 +59,12 @@ def run_scan(
         return skipped
     with ThreadPoolExecutor(2) as pool:
         loading_rules = pool.submit(_load_rules, store)
-        loading = pool.submit(store.load, event.ref)
+        loading = pool.submit(_load_state, store, event)
         if event.nested and not event.shard and not event.touched:
             nested.extend(find_nested_stacks(store, event.ref))
         state = loading.result()
+    if state is None:
+        return _build_destroyed_scan(event, state_clients, loading_rules.result()[0])
     selector = select_resources(event, state)
     if isinstance(selector, SkippedScan):
         return selector
@@ -87,14 +90,38 @@ def run_scan(
     if not event.shard:
         # Shards skip this step: they must all use the same state version to be merged.
         state, report = rescan_if_deployed(state, report, store, scan_state)
-    if not report.during_deployment:
-        report = replace(report, during_deployment=store.describe_active_lock(event.ref))
+    report = replace(
+        report, during_deployment=report.during_deployment or store.describe_active_lock(event.ref)
+    )
     if skipped := postpone_if_deploying(event, report.during_deployment):
         return skipped
     problems = (*report.corrupt_objects, rule_problem, state.acceptances_error)
     report = replace(report, corrupt_objects=tuple(filter(None, problems)))
     attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
     return CompletedScan(report, attributor, rules)
+
+
+def _load_state(store: StateStore, event: ScanEvent) -> StackState | None:
+    """Return None if the stack was destroyed and the event allows that."""
+    try:
+        return store.load(event.ref)
+    except StateNotFound:
+        if not event.allow_destroyed or event.shard or is_declared_by_parent(store, event.ref):
+            raise
+        return None
+
+
+def _build_destroyed_scan(
+    event: ScanEvent, state_clients: Clients, rules: tuple[FileRule, ...]
+) -> CompletedScan:
+    """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
+    state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(bucket="", key="", etag=""))
+    report = StackReport(
+        ref=event.ref, findings=(), warnings=("The stack was destroyed: its state is gone.",)
+    )
+    clients = create_resource_clients(event, (), state_clients)
+    attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
+    return CompletedScan(report, attributor, rules, is_destroyed=True)
 
 
 def _load_rules(store: StateStore) -> tuple[tuple[FileRule, ...], str]:

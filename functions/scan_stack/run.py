@@ -35,8 +35,9 @@ from runtime.scan_event import (
     parse_role_account,
 )
 from scan_stack import pipeline
-from scan_stack.nested import scan_with_nested
+from scan_stack.nested import forget_nested_stack, scan_with_nested
 from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan
+from scan_stack.response import build_response
 from scan_stack.shards import ShardCoordinator, ShardPlan
 from scan_stack.sinks import build_dispatcher
 
@@ -62,11 +63,14 @@ class ScanRunner:
         stack: StackId,
         invocation: Invocation,
         environment: ScannerEnvironment,
-        role_arn: str | None = None,
+        role_arn: str | None,
+        root: StackId,
     ) -> None:
         self._clients = clients = get_default_clients()
         self.nested: list[StackRef] = []
         self._stack = stack
+        self._root = root
+        self._tracks_nested = False
         self._role_arn = role_arn
         self._is_partial = False
         self._digest = False
@@ -121,6 +125,7 @@ class ScanRunner:
             # Notices from the lease wait for a full scan, whose alert shows the whole stack.
             if not self._is_partial:
                 document = document.add_notices((*notices, *self._refresh_resource_index(document)))
+            self._publisher.nested = [ref.name for ref in self.nested] if self._tracks_nested else []
             delivery = self._publisher.publish(
                 document, attribute, dispatcher, mute=mute, inputs=self._inputs
             )
@@ -135,7 +140,16 @@ class ScanRunner:
             self._schedule_rescan(raw, delivery.deferred_ids)
         finally:
             self._release_lease(lease, notices)
-        return _build_response(document, delivery)
+        self._track_nested_stacks(document, delivery)
+        return build_response(document, delivery)
+
+    def _track_nested_stacks(self, document: ScanReport, delivery: PublishResult) -> None:
+        """Keep scanning a nested stack that has disappeared, until its findings are closed."""
+        if self._tracks_nested:
+            known = (StackRef(name, self._stack.region) for name in delivery.nested)
+            self.nested = sorted({*self.nested, *known})
+        elif document.destroyed and self._stack != self._root and not delivery.problems:
+            forget_nested_stack(self._bucket, self._root, self._stack.name)
 
     def _skip(self, raw: object, skipped: SkippedScan) -> dict[str, Any]:
         """Build the response for a skipped scan, queueing the request again if it should be retried."""
@@ -181,6 +195,7 @@ class ScanRunner:
             self._scan = replace(self._scan, scanned_resources=event.selected_ids, scanner=scanner)
             self._publisher.owner = None if event.owner_tag else event.owner
             self._digest = event.digest
+            self._tracks_nested = event.nested and not self._is_partial and self._stack == self._root
             if event.connections:
                 self._environment = self._environment.model_copy(update=dict(event.connections))
             scanned = pipeline.run_scan(event, redactor, self._snapshots, self._clients, self.nested)
@@ -191,7 +206,7 @@ class ScanRunner:
                 return self._scan_in_shards(scanned)
             self._attributor = scanned.attributor
             self._set_inputs(event, scanned.rules)
-            if self._attributor and not self._is_partial:
+            if self._attributor and not self._is_partial and not scanned.is_destroyed:
                 self._set_owner(event, self._attributor.state)
             if self._is_partial:
                 scanned_ids = tuple(finding.logical_id for finding in scanned.report.findings)
@@ -204,7 +219,7 @@ class ScanRunner:
             return self._build_failure_report(error)
         if not self._is_partial:
             self._emit_metrics(document)
-        return document
+        return document.model_copy(update={"destroyed": True}) if scanned.is_destroyed else document
 
     def _set_inputs(self, event: ScanEvent, rules: tuple[FileRule, ...]) -> None:
         if self._attributor:
@@ -269,7 +284,7 @@ class ScanRunner:
 
     def _save_snapshot(self, document: ScanReport) -> None:
         """Save only after a full scan outside a deployment, when live values are a reliable baseline."""
-        if document.error or document.during_deployment or document.is_partial:
+        if document.error or document.during_deployment or document.is_partial or document.destroyed:
             return
         self._write_best_effort(self._snapshots.save)
 
@@ -356,32 +371,14 @@ def run(raw: object, invocation: Invocation, environment: ScannerEnvironment) ->
     def scan(target: StackRef, nested: list[StackRef]) -> dict[str, Any]:
         stack = StackId.from_ref(target, account or invocation.account)
         timed = replace(invocation, remaining=deadline - datetime.now(UTC))
-        runner = ScanRunner(stack, timed, environment, role if account else None)
-        request = {**raw, "stack": target.name} if isinstance(raw, dict) else raw
+        runner = ScanRunner(
+            stack, timed, environment, role if account else None, StackId.from_ref(ref, stack.account)
+        )
+        overrides = {} if target == ref else {"stack": target.name, "allowDestroyed": True}
+        request = raw | overrides if isinstance(raw, dict) else raw
         try:
             return runner.scan_shard(request) if is_shard_request(request) else runner(request)
         finally:
             nested.extend(runner.nested)
 
     return scan_with_nested(ref, scan, environment.excluded_nested_stacks)
-
-
-def _build_response(document: ScanReport, delivery: PublishResult) -> dict[str, Any]:
-    if document.error:
-        message = f"{document.error.error_class}: {document.error.message}"
-        raise DriftwardenError("; ".join((redactor.sanitize_text(message), *delivery.problems)))
-    if delivery.failed:
-        raise PublishError("; ".join(delivery.problems))
-    response = {
-        "stack": document.stack,
-        "region": document.region,
-        "scanId": document.scan_id,
-        "exitStatus": document.exit_status,
-        "summary": document.summary.model_dump(by_alias=True),
-        "report": delivery.location.key if delivery.location else None,
-        "alerted": bool(delivery.alerted),
-        "repeat": delivery.repeat,
-        "problems": list(delivery.problems),
-    }
-    logger.info("Scan completed", extra={"result": response})
-    return response

@@ -176,6 +176,25 @@ def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarnes
     assert fleet.world.alerts() == []
 
 
+@pytest.mark.parametrize(("is_destroyed", "state"), [(True, "removed"), (False, "new")])
+def test_findings_close_for_a_destroyed_stack_but_not_an_excluded_one(
+    fleet: FleetHarness, is_destroyed: bool, state: str
+) -> None:
+    account = ACCOUNTS[0]
+    fleet.deploy(account, "Old", VisibilityTimeout=60)
+    (row,) = fleet.world.report(fleet.run()["report"])["stacks"]
+    assert "<h1>Drift report: Old" in fleet.world.body(row["reportKey"])
+    assert row["reportKey"].replace("/", "%2F") in fleet.world.body("fleets/shops/latest.html")
+    if is_destroyed:
+        fleet.client(account, "s3").delete_object(Bucket=f"cdkd-state-{account}", Key=build_state_key("Old"))
+    else:
+        fleet.table["exclude"] = ["Old"]
+    fleet.run()
+    history = fleet.world.report(f"findings/{account}/us-east-1/Old.json")
+    assert [finding["state"] for finding in history["findings"]] == [state]
+    assert bool(history["destroyedAt"]) is is_destroyed
+
+
 def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     for number in range(3):
         fleet.deploy(ACCOUNTS[0], f"Shop{number}")

@@ -104,6 +104,7 @@ def explain(
     metavar="FOLDER",
     help="Read reports saved by `drift --reports-dir` instead of the reports bucket.",
 )
+@deployment_option
 @fleet_option
 @json_option
 @click.option(

@@ -75,13 +75,18 @@ class _SourceListing:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InventoryChanges:
-    """A new inventory and its differences from the previous one. `discovered` lists the stacks to scan."""
+    """A new inventory and its differences from the previous one.
+
+    `discovered` lists the stacks to scan. `destroyed` lists the removed stacks that the configuration still
+    selects; one last scan closes their findings.
+    """
 
     inventory: StackInventory
     discovered: tuple[FleetMember, ...]
     new: tuple[StackId, ...]
     removed: tuple[StackId, ...]
     new_failures: tuple[DiscoveryFailure, ...]
+    destroyed: tuple[FleetMember, ...] = ()
 
     @property
     def needs_notification(self) -> bool:
@@ -127,11 +132,23 @@ def refresh_inventory(
     inventory = StackInventory(fleet=fleet, members=[*members.values(), *retained], gaps=failures)
     known = {member.stack_id for member in previous.members}
     already_reported = {failure.source for failure in previous.gaps}
+    removed = known - {member.stack_id for member in inventory.members}
+    destroyed = (
+        member
+        for member in previous.members
+        if member.stack_id in removed
+        and any(
+            _get_source_key(source) == member.source_key
+            and source.includes(StackRef(member.stack, member.region))
+            for source in sources
+        )
+    )
     return InventoryChanges(
         inventory=inventory,
         discovered=tuple(members.values()),
         new=tuple(sorted(members.keys() - known)),
-        removed=tuple(sorted(known - {member.stack_id for member in inventory.members})),
+        removed=tuple(sorted(removed)),
+        destroyed=tuple(destroyed),
         new_failures=tuple(failure for failure in failures if failure.source not in already_reported),
     )
 

@@ -63,6 +63,8 @@ class PublishResult:
         deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
         recovered: True if the previous scan failed and this one succeeded.
         unsaved_notices: Notices for the next scan, because the history could not be saved.
+        nested: Names of the nested stacks that this or an earlier scan found. Empty after a failure that
+            would affect them too.
     """
 
     location: ReportLocation | None
@@ -72,6 +74,7 @@ class PublishResult:
     deferred_ids: tuple[str, ...] = ()
     recovered: bool = False
     unsaved_notices: tuple[Notice, ...] = ()
+    nested: tuple[str, ...] = ()
 
     @property
     def failed(self) -> bool:
@@ -93,6 +96,7 @@ class ReportPublisher:
     """Writes reports to S3 and publishes alerts to the default SNS topic or the stack owner's topic.
 
     Set `owner` before publishing. None keeps the owner that is stored in the finding history.
+    The names in `nested` are added to the history's nested stacks.
     """
 
     def __init__(
@@ -112,6 +116,7 @@ class ReportPublisher:
         self._redactor = redactor
         self._owner_topic_prefix = owner_topic_prefix
         self.owner: str | None = None
+        self.nested: Sequence[str] = ()
 
     def publish(
         self,
@@ -167,6 +172,7 @@ class ReportPublisher:
             repeat=_get_unchanged_since(changes) is not None,
             problems=tuple(problems),
             deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
+            nested=tuple(after.nested) if after.destroyed_at or not document.error else (),
             recovered=_has_scan_failure(scan.before) and not _has_scan_failure(after),
             unsaved_notices=(*(() if alerted else changes.notices), _HISTORY_NOT_SAVED)
             if changes.is_alert_due and scan.saved is None
@@ -193,6 +199,7 @@ class ReportPublisher:
         def update(history: FindingHistory) -> FindingHistory:
             nonlocal changes
             history = apply_attributions(apply_scan(history, evidence), actors)
+            history = history.model_copy(update={"nested": sorted({*history.nested, *self.nested})})
             if self.owner is not None:
                 history = history.model_copy(update={"owner": self._redactor.sanitize_text(self.owner)})
             changes = find_alertable_changes(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from html.parser import HTMLParser
 
 
@@ -41,7 +42,7 @@ def assert_strict_csp(page: ParsedPage) -> None:
 
 
 def assert_self_contained(page: ParsedPage) -> None:
-    """Assert that no element has an external reference or an event handler."""
+    """Assert that no element loads a resource, has an event handler, or links outside the AWS console."""
     assert {tag for tag, _ in page.elements} <= {
         *(
             "html",
@@ -74,11 +75,12 @@ def assert_self_contained(page: ParsedPage) -> None:
             "tr",
         ),
         *("th", "tbody", "td", "span", "code", "pre", "details", "summary", "footer", "script"),
+        *("svg", "rect"),
     }
     for _, attributes in page.elements:
         assert not {"src", "srcset", "style", "background", "action", "data"} & attributes.keys()
         assert not [name for name in attributes if name.startswith("on")]
-        assert (attributes.get("href") or "#").startswith("#")
+        assert re.match(r"#|https://[\w-]+\.console\.aws\.amazon\.com/", attributes.get("href") or "#")
 
 
 def assert_accessible(page: ParsedPage) -> None:

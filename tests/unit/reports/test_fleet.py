@@ -108,21 +108,44 @@ def test_report_matches_schema(report: FleetReport) -> None:
     assert FleetReport.model_validate_json(report.to_json_bytes()) == report
 
 
+def test_chart_counts_findings_between_scans_until_the_stack_is_destroyed(timeline: ScanTimeline) -> None:
+    timeline.scan(make_drifted(), make_critical())
+    timeline.scan(make_drifted(), after=48 * HOUR)
+    now = START + timedelta(days=3)
+    gone = _make_row(
+        "Gone", SeverityLevel.LOW, dailyCounts={"2025-01-01": {"low": 3}}, destroyedAt="2026-03-02T08:00:00Z"
+    )
+    report = build_fleet_report([build_row_from_history(timeline.history, None, now=now), gone], now=now)
+    assert json.loads(json.dumps(list(report.daily_counts.values())[-5:])) == [
+        {"low": 3},
+        {"critical": 1, "medium": 1, "low": 3},
+        {"critical": 1, "medium": 1},
+        {"medium": 1},
+        {"medium": 1},
+    ]
+    page = ParsedPage(render_fleet_page(report, str).decode())
+    assert [(a["class"], a["y"], a["height"]) for _, a in page.elements if a.get("x") == "26.1"] == [
+        ("fill-critical", "4", "1"),
+        ("fill-medium", "3", "1"),
+        ("fill-low", "0", "3"),
+    ]
+
+
 class TestHtmlPage:
     def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
-        page = ParsedPage(render_fleet_page(report).decode())
+        page = ParsedPage(render_fleet_page(report, "#{}".format).decode())
         assert_strict_csp(page)
         assert_self_contained(page)
         assert_accessible(page)
 
     def test_hostile_text_is_escaped(self, report: FleetReport) -> None:
-        text = render_fleet_page(report).decode()
+        text = render_fleet_page(report, "#{}".format).decode()
         assert text.count("&lt;img src=x") == 3
         assert "<img" not in text
         assert "\x1b" not in text
 
     def test_lists_coverage_gaps(self, report: FleetReport) -> None:
-        text = render_fleet_page(report).decode()
+        text = render_fleet_page(report, "#{}".format).decode()
         assert "account <b>sandbox</b>" in text
         assert "the role cannot be assumed" in text
         assert "<b>2</b> without owner" in text
@@ -131,5 +154,5 @@ class TestHtmlPage:
         monkeypatch.setattr(fleet_pages, "MAX_ROWS", 2)
         assert (
             "2 more stacks are in the JSON document, 1 of them with findings"
-            in render_fleet_page(report).decode()
+            in render_fleet_page(report, "#{}".format).decode()
         )

@@ -117,6 +117,9 @@ def _build_advice_fields(document: ScanReport, context: AlertContext) -> dict[st
             meaning = "The scan reported no drift, but earlier findings are still open."
     elif document.exit_status == CLEAN and notices:
         meaning, steps = "The scan reported no drift, but the notices above need a review.", []
+    if document.destroyed:
+        meaning = "The stack was destroyed: its state is gone, so it is no longer scanned."
+        steps = ["If the stack retained any resources, check them: they may still have these changes."]
     steps += list_notice_steps(notices)
     if any(": driftwarden " in step for step in steps) and (credentials := describe_credentials(document)):
         steps.append(credentials)

@@ -84,7 +84,7 @@ def _summarize(scan: ReportView) -> tuple[str, str]:
     checked = len(stack["clean"])
     if scan.rows:
         return (
-            f"Findings: {len(scan.rows):,}, most severe first. Resources in sync: {len(_list_in_sync(scan)):,}.",
+            f"Findings: {len(scan.rows):,}. Resources in sync: {len(_list_in_sync(scan)):,}.",
             "",
         )
     if stack["notCompared"] or stack["notSupported"]:

@@ -1,11 +1,9 @@
-"""The HTML report, checked in a browser if one is installed."""
+"""The HTML report."""
 
 from __future__ import annotations
 
 import re
-import shutil
-import subprocess
-from pathlib import Path
+from dataclasses import replace
 
 import pytest
 
@@ -15,12 +13,6 @@ from tests.unit.reports.html_assertions import (
     assert_accessible,
     assert_self_contained,
     assert_strict_csp,
-)
-
-BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
-FLAGS = (
-    "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking "
-    "--disable-component-update --disable-sync --enable-logging=stderr --virtual-time-budget=3000"
 )
 
 
@@ -63,33 +55,48 @@ def test_uncompared_section_is_expanded(scan: ReportView) -> None:
 
 def test_clean_summary_requires_complete_comparison(clean: ReportView, scan: ReportView) -> None:
     assert "All 1 resources are in sync." in render(clean)
-    assert "are in sync.</p>" not in render(scan).replace("; 3 resources are in sync.", "")
+    assert "are in sync.</p>" not in render(scan)
 
 
 def test_fields_have_labels_and_cells_have_headings(scan: ReportView) -> None:
     assert_accessible(ParsedPage(render(scan)))
 
 
-@pytest.mark.skipif(BROWSER is None, reason="no browser is installed")
-def test_browser_runs_script_without_csp_violations(
-    scan: ReportView, hostile: ReportView, tmp_path: Path
+def test_every_finding_has_a_next_step(scan: ReportView) -> None:
+    url, topic, timeout, tags = render(scan).split('aria-label="Next steps"')[1:]
+    assert "--remove-undeclared --only Url:AuthType" in url
+    assert "cdkd orphan" in topic
+    assert "--accept --only Orders:VisibilityTimeout" in timeout
+    assert "--only Orders:Tags" in tags
+
+
+@pytest.mark.parametrize(
+    ("url", "is_linked"),
+    [
+        ("https://eu-west-1.console.aws.amazon.com/sqs", True),
+        ("javascript:alert", False),
+        ("https://console.aws.amazon.com.example.com/", False),
+    ],
+)
+def test_resource_links_only_to_the_console(scan: ReportView, url: str, is_linked: bool) -> None:
+    resource = {"logicalId": "Orders", "physicalId": "orders-4711", "consoleUrl": url}
+    text = render(replace(scan, stack={**scan.stack, "resources": [resource]}))
+    assert "orders-4711" in text
+    assert (url in text) is is_linked
+
+
+@pytest.mark.parametrize(
+    ("group", "expected", "label"),
+    [
+        ("templateMismatches", {"stateValue": 1}, "<p>Template</p>"),
+        ("appeared", {}, "added outside"),
+        ("drifted", {}, "added outside"),
+    ],
+)
+def test_mismatches_and_additions_are_labelled_and_not_in_sync(
+    clean: ReportView, group: str, expected: dict[str, int], label: str
 ) -> None:
-    file = tmp_path / "report.html"
-    file.write_text(render(scan, hostile), encoding="utf-8")
-    process = subprocess.run(
-        [
-            str(BROWSER),
-            *FLAGS.split(),
-            f"--user-data-dir={tmp_path / 'browser'}",
-            "--dump-dom",
-            file.as_uri(),
-        ],
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=True,
-    )
-    assert "6 of 6 shown" in process.stdout
-    assert '<form id="filter" aria-label' in process.stdout
-    assert "CONSOLE" not in process.stderr
-    assert "Content Security Policy" not in process.stderr
+    entry = clean.stack["clean"][0] | {"changes": [{"path": "P", "awsValue": 2, **expected}]}
+    text = render(replace(clean, stack={**clean.stack, group: [entry]}))
+    assert label in text
+    assert "In sync" not in text

@@ -1,0 +1,64 @@
+"""The HTML pages in Chromium, at phone and desktop width. `.ci/run` installs the browser."""
+
+import json
+import shutil
+import subprocess
+from itertools import product
+from pathlib import Path
+
+import pytest
+
+from driftwarden.core.model import StackId
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import StackRow, build_fleet_report, build_unscanned_row
+from driftwarden.reports.formats import FORMATS, ReportView
+
+BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+FLAGS = (
+    "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking "
+    "--disable-component-update --disable-sync --enable-logging=stderr --allow-file-access-from-files "
+    "--disable-dev-shm-usage --dump-dom"
+)
+MEASURE_FRAMES = """<script>
+onload = () => {
+  document.body.textContent = JSON.stringify(Array.from(document.querySelectorAll("iframe"), frame => {
+    const page = frame.contentDocument, root = page.documentElement, form = page.forms.filter;
+    const countRows = () => [...page.querySelectorAll("tbody tr")].filter(row => row.offsetHeight).length;
+    const result = {overflow: root.scrollWidth - root.clientWidth, filter: !form.hidden, rows: countRows()};
+    form.elements.text.value = "orders";
+    form.dispatchEvent(new Event("input"));
+    return {...result, matches: countRows()};
+  }));
+};
+</script>"""
+
+
+@pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
+def test_pages_fit_and_filter_without_csp_violations(
+    scan: ReportView, hostile: ReportView, tmp_path: Path
+) -> None:
+    rows = [
+        StackRow(account=scan.account, region=scan.region, stack="Orders" * 20, report_key="report.html"),
+        build_unscanned_row(StackId(scan.account, scan.region, hostile.name), "x" * 300),
+    ]
+    (tmp_path / "index.html").write_bytes(render_fleet_page(build_fleet_report(rows, now=scan.finished), str))
+    (tmp_path / "report.html").write_bytes(FORMATS["html"]([scan, hostile]))
+    # Frames, because a headless window cannot be as narrow as a phone.
+    frames = (
+        f'<iframe src="{page}.html" width="{width}" height="800"></iframe>'
+        for width, page in product((360, 1280), ("index", "report"))
+    )
+    harness = tmp_path / "frames.html"
+    harness.write_text(MEASURE_FRAMES + "".join(frames), encoding="utf-8")
+    process = subprocess.run(
+        [str(BROWSER), *FLAGS.split(), f"--user-data-dir={tmp_path / 'browser'}", harness.as_uri()],
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=True,
+    )
+    assert "CONSOLE" not in process.stderr
+    assert json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0]) == 2 * [
+        {"overflow": 0, "filter": True, "rows": 2, "matches": 1},
+        {"overflow": 0, "filter": True, "rows": 6, "matches": 2},
+    ]
