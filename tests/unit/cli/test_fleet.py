@@ -260,4 +260,4 @@ class TestFleetReport:
         assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in result.out
 
     def test_requires_reports_location(self, run: CliRunner) -> None:
-        assert "Specify --reports-bucket" in run("index").err
+        assert "pass --reports-bucket" in run("index").err
