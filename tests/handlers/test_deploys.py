@@ -87,6 +87,22 @@ def test_accepted_value_is_expected_until_the_template_changes(world: Any, queue
         assert (get_changes(queue.scan()), drift().status) == ({}, 0)
 
 
+@pytest.mark.parametrize("declared", [{}, {"DelaySeconds": 0}])
+def test_accepted_value_that_cdkd_does_not_capture_stays_expected(queue: ShopStack, declared: Any) -> None:
+    deploy(queue, **declared)
+    del queue.rows["Orders"]["observedProperties"]["DelaySeconds"]
+    queue.write_state()
+    queue.scan()
+    edit(queue, DelaySeconds=9)
+    assert get_changes(queue.scan()).keys() == {"Orders.DelaySeconds"}
+    assert drift("--strict", "--accept", "-y").status == 0
+    assert get_changes(queue.scan()) == {}
+    edit(queue, DelaySeconds=7)
+    assert get_changes(queue.scan()) == {"Orders.DelaySeconds": (9, 7)}
+    assert drift("--strict", "--revert", "-y").status == 0
+    assert run("read", "Shop", "Orders").reports["DelaySeconds"] == 9
+
+
 def test_malformed_acceptances_are_reported_and_preserved(world: Any, queue: ShopStack) -> None:
     world.s3.put_object(Bucket="state", Key=ACCEPTANCES_KEY, Body=b"{")
     edit(queue, VisibilityTimeout=5)

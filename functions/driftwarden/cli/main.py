@@ -148,7 +148,7 @@ def drift(
     """Compare the recorded state of stacks with AWS. Names may be patterns: 'Shop-*'.
 
     Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete for a reason you can fix. With
-    --accept or --revert: 0 success, 1 an error, 2 some drift remains.
+    --accept or --revert: 0 success, 1 an error, 2 a resource could not be reverted.
     """
     if options["accept"] and options["revert"]:
         raise UsageError("--accept and --revert are mutually exclusive.")

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
 from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.rules import get_root_context
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -21,6 +22,7 @@ from driftwarden.core.model import (
     ChangeKind,
     Finding,
     Outcome,
+    ResourceState,
     StackRef,
     StateOrigin,
 )
@@ -41,7 +43,7 @@ from driftwarden.state.schema import read_document
 class StateEdit:
     """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key.
 
-    Every edit is recorded as an acceptance. Only the "state" target also changes `state.json`.
+    Every edit is recorded as an acceptance. Only the "state" target can also change `state.json`.
     """
 
     path: tuple[str, ...]
@@ -140,7 +142,7 @@ def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrig
                 f"{', '.join(changed)} of stack {plan.ref.name} changed in AWS since the scan; nothing was "
                 "written. Run the command again."
             )
-        document = _apply_edits(loaded.document, plan)
+        document = _apply_edits(loaded.document, loaded.state.records, plan)
         origin = loaded.state.origin
         if document != loaded.document:
             origin = store.save(loaded, document, lock=lock, redactor=redactor)
@@ -183,7 +185,7 @@ def _plan_acceptance(
         logical_id=resource.record.logical_id,
         resource_type=resource.record.resource_type,
         edits=(
-            *edits,
+            *_merge_removals(resource.record, edits),
             *_plan_additions(resource, scanner, finding),
             *_plan_snapshot_edits(resource, finding),
         ),
@@ -292,13 +294,44 @@ def _find_refusal_reason(baseline: ResolvedBaseline, change: Change, resource: R
     return ""
 
 
-def _apply_edits(original: Mapping[str, Any], plan: AcceptPlan) -> dict[str, Any]:
+def _apply_edits(
+    original: Mapping[str, Any], records: Mapping[str, ResourceState], plan: AcceptPlan
+) -> dict[str, Any]:
     document = copy.deepcopy(dict(original))
     for resource in plan.acceptances:
+        record = records[resource.logical_id]
         row = document["resources"][resource.logical_id]
-        name = "observedProperties" if isinstance(row.get("observedProperties"), dict) else "properties"
+        name = "properties" if record.observed is None else "observedProperties"
         for edit in resource.edits:
             if edit.target == "state":
-                value = ABSENT if edit.value is ABSENT else to_json_value(edit.value)
-                row[name] = replace_value(row[name], edit.path, value)
+                row[name] = replace_value(row[name], edit.path, _get_stored_value(record, edit))
     return document
+
+
+def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
+    """Return the value for `state.json`, or ABSENT if only the acceptance records it.
+
+    `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
+    """
+    name = edit.path[0]
+    cdkd_may_not_read = (
+        record.provisioned_by != "cc-api" and record.observed is not None and name not in record.observed
+    )
+    is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)
+    return ABSENT if edit.value is ABSENT or cdkd_may_not_read or is_emptied else to_json_value(edit.value)
+
+
+def _merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
+    """Turn edits that remove all entries of an uncaptured property into edits of the property itself."""
+    accepted = record.baseline
+    for edit in edits:
+        accepted = replace_value(accepted, edit.path, edit.value)
+    for edit in edits:
+        name, value = edit.path[0], accepted.get(edit.path[0])
+        is_emptied = _is_empty_and_uncaptured(record, name, value)
+        yield replace(edit, path=(name,), value=value) if is_emptied else edit
+
+
+def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
+    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    return value in ({}, []) and name in root.rules.uncaptured

@@ -45,7 +45,8 @@ from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.secrets import MASK, ResolvedBaseline, mask_changes
+from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
@@ -194,6 +195,8 @@ class _ResourcePlanner:
                     "an accepted addition was deleted; create it again or accept the deletion",
                 )
             return None  # Undeclared values and additions are planned as removals.
+        if reason := self._explain_lost_masks():
+            return self._refuse(RefusalKind.UNRESOLVABLE, reason)
         if not desired.drifted and not refused:
             return self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())
         if not desired.drifted:
@@ -202,6 +205,14 @@ class _ResourcePlanner:
             return self._refuse(min(kinds, key=_REFUSAL_PRIORITY.index), _join_reasons(refused.values()))
         return ResolvedStep(
             step=self._build_step(), desired=desired, refusals=tuple(self._iter_property_refusals())
+        )
+
+    def _explain_lost_masks(self) -> str:
+        """Return why a mask without a live value blocks the whole resource, as it does in cdkd, or ""."""
+        return _join_reasons(
+            self.refused[str(path[0])]
+            for path in self.desired.unrecoverable
+            if get_nested_value(self.baseline.display_values, path) == MASK
         )
 
     def _exclude_blocked(self) -> dict[str, Blocker]:
@@ -254,7 +265,8 @@ class _ResourcePlanner:
                 "only values that the template does not declare differ, and without an observed baseline "
                 "they cannot be distinguished from AWS defaults; `cdkd state refresh-observed` records one"
             )
-        if self.desired.kept:
+        # Masks match any value in `self.changes`, so it is empty if only masks were reported as drift.
+        if self.desired.kept or not self.changes:
             return "every drifted value is recorded as a mask or an unresolvable reference"
         return (
             "undeclared values are not removed by default; use --remove-undeclared, add them to the "

@@ -142,7 +142,7 @@ class IgnoredEntry(ResourceEntry):
 
 
 class StackObject(JsonModel):
-    """The results for one stack, as printed by `driftwarden drift --json`.
+    """The results for one stack, in the groups of `driftwarden drift --json`.
 
     `account` is set only in multi-account scans.
     """

@@ -1,4 +1,4 @@
-"""Serializes a stack's results for `drift --json`."""
+"""Serializes a stack's results for stored reports and `drift --json`."""
 
 from __future__ import annotations
 
@@ -21,8 +21,23 @@ from driftwarden.core.model import (
 )
 
 
+def build_cli_stack_object(report: StackReport) -> dict[str, Any]:
+    """Build the object that `drift --json` prints, which must be safe for scripts written for cdkd.
+
+    Those scripts know neither `deleted` nor `masked`. A deleted resource is therefore repeated in
+    `notCompared`, to fail `.drifted == [] and .notCompared == []`, and one with NoEcho values is not `clean`.
+    """
+    stack = build_stack_object(report)
+    deleted = [{**entry, "referencesUnresolved": False, "cause": "deleted"} for entry in stack["deleted"]]
+    masked = {entry["logicalId"] for entry in stack.get("masked", ())}
+    return stack | {
+        "clean": [entry for entry in stack["clean"] if entry["logicalId"] not in masked],
+        "notCompared": sorted([*stack["notCompared"], *deleted], key=lambda entry: entry["logicalId"]),
+    }
+
+
 def build_stack_object(report: StackReport) -> dict[str, Any]:
-    """Build the JSON object that `--json` prints for one stack.
+    """Build the JSON object for one stack, from which reports, history and alerts are derived.
 
     Returns:
         A dict in the shape of `StackObject`. Its optional groups are omitted when empty.
@@ -142,7 +157,7 @@ def _build_optional_groups(report: StackReport) -> dict[str, Any]:
             if finding.physical_id
         ],
         "severities": _list_severities(report),
-        "warnings": [to_json_value(warning) for warning in (*report.warnings, *_format_reasons(report))],
+        "warnings": [to_json_value(warning) for warning in list_warnings(report)],
     }
     return {name: entries for name, entries in groups.items() if entries}
 
@@ -178,12 +193,14 @@ def _build_severity_fields(path: Path, severity: Severity) -> dict[str, Any]:
     }
 
 
-def _format_reasons(report: StackReport) -> Iterable[str]:
-    return (
+def list_warnings(report: StackReport) -> list[str]:
+    """Return the stack's warnings, then the reason for each incomplete comparison."""
+    reasons = (
         f"{finding.logical_id} ({finding.resource_type}): {finding.reason}"
         for finding in report.findings
         if finding.reason and get_not_compared_cause(finding) is not None
     )
+    return [*report.warnings, *reasons]
 
 
 def _serialize_mismatches(finding: Finding) -> list[dict[str, Any]]:

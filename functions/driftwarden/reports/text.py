@@ -49,7 +49,7 @@ def _format_sections(report: StackReport, width: int) -> Iterator[StyledLine]:
     yield from _format_drift(report, width)
     yield from format_mismatches(report, width)
     yield from _format_ignored(report)
-    yield from _format_masked(report)
+    yield from format_masked(report)
     yield from _format_unreturned(report)
     yield from _format_incomplete(report)
     yield from _format_unsupported(report)
@@ -131,7 +131,8 @@ def _format_ignored(report: StackReport) -> Iterator[StyledLine]:
             )
 
 
-def _format_masked(report: StackReport) -> Iterator[StyledLine]:
+def format_masked(report: StackReport) -> Iterator[StyledLine]:
+    """List the paths that NoEcho parameters fill."""
     findings = [f for f in report.findings if f.masked]
     if findings:
         yield StyledLine(
@@ -194,7 +195,7 @@ def _is_uncompared(finding: Finding) -> bool:
 
 
 def _is_partly_compared(finding: Finding) -> bool:
-    return bool(finding.unreturned) or (finding.cause is not None and not _is_uncompared(finding))
+    return bool(finding.unreturned or finding.masked or (finding.cause and not _is_uncompared(finding)))
 
 
 def _format_summary(report: StackReport) -> StyledLine:
@@ -236,7 +237,7 @@ def _format_stack(report: StackReport) -> str:
 
 def _format_coverage(report: StackReport) -> str:
     """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
-    partly = [f for f in report.findings if f.cause is not None or f.unreturned]
+    partly = [f for f in report.findings if f.cause is not None or _is_partly_compared(f)]
     unsupported, skipped = (
         _filter_by_outcome(report, Outcome.NOT_SUPPORTED),
         _filter_by_outcome(report, Outcome.SKIPPED),

@@ -177,7 +177,7 @@ def _locate_source(reference: DynamicReference, state: StackState) -> SecretSour
         return UnresolvedReference(
             cause=NotComparedCause.UNRESOLVED_TOKEN,
             reason=f"{escape_controls(reference.text)} can only be resolved by CloudFormation: use "
-            "a secretsmanager or ssm reference to have it compared",
+            "a secretsmanager or ssm reference to have it compared. A revert keeps the live value",
         )
     region = get_reference_region(reference, state)
     if region is RegionProblem.AMBIGUOUS:

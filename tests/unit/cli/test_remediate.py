@@ -179,7 +179,7 @@ def test_a_deleted_resource_keeps_its_record(run: CliRunner) -> None:
     )
     boto3.client("sqs").delete_queue(QueueUrl=deleted_url)
     result = run("drift", "Shop", "--accept", "--yes")
-    assert result.status == 2
+    assert result.status == 0
     assert "deleted in AWS; its record is kept" in result.out
     assert read_object()["resources"]["Gone"] == build_queue_state(deleted_url)
     assert read_object()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
@@ -302,11 +302,7 @@ def test_counts_unresolvable_reference(run: CliRunner) -> None:
     assert get_display_name() == "db stale-password"
 
 
-def test_mask_without_live_value_blocks_revert(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
-    # moto never stores the other property, so skip waiting for it.
-    monkeypatch.setattr(
-        "driftwarden.remediation.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
-    )
+def test_mask_without_live_value_blocks_revert(run: CliRunner) -> None:
     boto3.client("sns").create_topic(Name="t")
     row = {
         "physicalId": f"arn:aws:sns:{REGION}:{ACCOUNT}:t",

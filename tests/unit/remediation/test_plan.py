@@ -271,11 +271,12 @@ def test_no_revert_takes_an_iceberg_table_back_to_an_older_commit() -> None:
     assert with_template.desired.values == table("s3://b/2", Description="a")
 
 
-def test_unrecoverable_secret_does_not_block_other_properties() -> None:
+def test_removed_unresolvable_reference_does_not_block_other_properties() -> None:
+    token = "{{resolve:ssm-secure:/p}}"
     planned = plan_subject(
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {"MODE": "b"}}, "MemorySize": 512},
-        observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}, "MemorySize": 128},
+        observed={"Environment": {"Variables": {"KEY": token, "MODE": "a"}}, "MemorySize": 128},
     )
     assert isinstance(planned, ResolvedStep)
     assert planned.step.properties == ("MemorySize",)

@@ -16,12 +16,14 @@ from driftwarden.cli.commands.session import (
     StackSelection,
     load_ignore_rules,
     resolve_stack_refs,
+    warn_about_stack,
     warn_unmatched_paths,
 )
 from driftwarden.core.exit_codes import compute_exit_code
 from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.formats import FORMATS, ReportView, render_chunks
+from driftwarden.reports.stack import list_warnings
 from driftwarden.scan.stack import ScanSettings
 
 
@@ -75,6 +77,9 @@ def scan_and_report(
     def record_results(results: Iterable[StackScanResult]) -> Iterator[StackScanResult]:
         for result in results:
             warn_unmatched_paths(session, only, [result.report])
+            # The text report includes its warnings; any other output would hide them from the user.
+            if session.out.json or report_options.file:
+                warn_about_stack(session, result.report.ref, list_warnings(result.report))
             run.record_result(
                 result,
                 compute_exit_code([result.report], report_options.fail_on)

@@ -14,6 +14,7 @@ from driftwarden.cli.commands.session import (
     apply_selector,
     load_states,
     resolve_stack_refs,
+    warn_about_stack,
     warn_unmatched_paths,
 )
 from driftwarden.core.errors import DriftwardenError, StateUnreadable
@@ -25,7 +26,7 @@ from driftwarden.remediation.plan_models import PlanContent, RefusalKind, Revert
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter, format_unreadable_state
 from driftwarden.remediation.revert_jobs import RevertResult
-from driftwarden.reports.text import format_mismatches
+from driftwarden.reports.text import format_masked, format_mismatches
 from driftwarden.scan.stack import (
     ScanSettings,
     StackScanDetails,
@@ -37,7 +38,7 @@ Direction: TypeAlias = Literal["accept", "revert"]
 
 SUCCESS: Final = 0
 PARTIAL: Final = 2
-"""Exit code of a run that finished with some drift unresolved."""
+"""Exit code of a revert that failed for, or refused, some resources."""
 
 _NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
 
@@ -97,7 +98,9 @@ def _remediate_stack(
     options: RemediationOptions,
 ) -> int:
     report = scanned.report
+    warn_about_stack(session, report.ref, report.warnings)
     session.out.print_lines(format_mismatches(report))
+    session.out.print_lines(format_masked(report))
     has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
     accepts_additions = options.direction == "accept" and any(map(has_acceptable_extras, report.findings))
     if not (has_removals or accepts_additions) and not any(
@@ -128,17 +131,12 @@ def _accept(session: CommandSession, scanned: StackScanDetails, options: Remedia
         plan.edit_count,
         f"Write {plan.edit_count} value(s) into the state of {text.format_stack(plan.ref)}?",
     ):
-        return SUCCESS if options.dry_run else _get_accept_exit_code(plan.deleted)
+        return SUCCESS
     accept(session.store, plan, session.redactor)
     session.out.print_line(
         f"✓ State updated: {text.format_stack(plan.ref)}, {plan.edit_count} value(s) accepted"
     )
-    return _get_accept_exit_code(plan.deleted)
-
-
-def _get_accept_exit_code(deleted: Sequence[object]) -> int:
-    """Return PARTIAL if a resource was deleted, because it stays in the state and still drifts."""
-    return PARTIAL if deleted else SUCCESS
+    return SUCCESS
 
 
 def _revert(

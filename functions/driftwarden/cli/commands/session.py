@@ -106,6 +106,12 @@ def list_logical_ids(state: StackState) -> set[str]:
     return {*state.records, *(row.logical_id for row in state.unreadable)}
 
 
+def warn_about_stack(session: CommandSession, ref: StackRef, warnings: Iterable[str]) -> None:
+    """Print warnings to stderr, each prefixed with the stack."""
+    for warning in warnings:
+        session.out.warn(f"{ref.name} ({ref.region}): {warning}")
+
+
 def warn_unmatched_paths(
     session: CommandSession, only: ResourceSelector, reports: Iterable[StackReport]
 ) -> None:

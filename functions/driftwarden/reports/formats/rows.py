@@ -209,7 +209,7 @@ def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") ->
 
 
 def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[FindingRow]:
-    """Yield a row for each change and deletion in a stack's `--json` object, in report order."""
+    """Yield a row for each change and deletion in a stack's JSON object, in report order."""
     severities = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
     resources = {e["logicalId"]: e for e in stack.get("resources", [])}
     snapshots = {
