@@ -37,12 +37,12 @@ class Account:
     errors: dict[str, str] = field(default_factory=lambda: {"GetResource": "UnsupportedActionException"})
     hooks: dict[str, Callable[[], None]] = field(default_factory=dict)
 
-    def intercept(self, params: Row, model: Any, **_: Any) -> None:
-        self.calls.append((model.name, dict(params)))
-        if hook := self.hooks.get(model.name):
+    def intercept(self, operation: str, params: Row) -> None:
+        self.calls.append((operation, dict(params)))
+        if hook := self.hooks.get(operation):
             hook()
-        if code := self.errors.get(model.name):
-            raise ClientError({"Error": {"Code": code, "Message": "injected"}}, model.name)
+        if code := self.errors.get(operation):
+            raise ClientError({"Error": {"Code": code, "Message": "injected"}}, operation)
 
     def drift(self, *arguments: str, stdin: str = "") -> CliResult:
         """Run `driftwarden drift`, and check that it does not print the planted secret."""
@@ -55,6 +55,7 @@ class Account:
     @property
     def writes(self) -> list[str]:
         """The S3 key, or else the operation, of each request that was not a read."""
+        assert self.calls, "no request was intercepted"
         reads = ("Get", "List", "Describe", "Head", "BatchGet")
         return [params.get("Key", name) for name, params in self.calls if not name.startswith(reads)]
 

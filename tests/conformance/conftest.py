@@ -6,10 +6,11 @@ The tests run the CLI in this process against moto. docs/cdkd-differences.md lis
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 import boto3
 import pytest
-from botocore import handlers
+from botocore.client import BaseClient
 from moto import mock_aws
 
 from tests.conformance.account import BUCKET, REGION, Account
@@ -20,11 +21,13 @@ from tests.support.cli import use_fake_credentials
 def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[Account]:
     use_fake_credentials(monkeypatch, REGION)
     account = Account(capsys, monkeypatch)
-    hook = ("before-parameter-build", account.intercept)
-    handlers.BUILTIN_HANDLERS.append(hook)
-    try:
-        with mock_aws():
-            boto3.client("s3").create_bucket(Bucket=BUCKET)
-            yield account
-    finally:
-        handlers.BUILTIN_HANDLERS.remove(hook)
+    send = BaseClient._make_api_call
+
+    def intercept(client: Any, operation: str, params: Any) -> Any:
+        account.intercept(operation, params)
+        return send(client, operation, params)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", intercept)
+    with mock_aws():
+        boto3.client("s3").create_bucket(Bucket=BUCKET)
+        yield account

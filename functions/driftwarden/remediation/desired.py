@@ -178,7 +178,9 @@ class _BaselineMerger:
         if prop.path in self._ignored:
             return aws
         if state is UNKNOWN or (isinstance(state, str) and state == MASK):
-            return self._keep_live_value(aws, path)
+            # Readers return "" for an unset top-level property.
+            is_unset = state is not UNKNOWN and aws == "" and len(path) == 1
+            return self._keep_live_value(ABSENT if is_unset else aws, path)
         if aws is not ABSENT and self.differ.is_equivalent(prop, replace_masks_with_unknown(state), aws):
             return aws
         if isinstance(state, Mapping):

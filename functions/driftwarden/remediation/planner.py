@@ -181,6 +181,8 @@ class _ResourcePlanner:
         _, expected = apply_controllers(record, baseline.values, live, self.context)
         recorded_keys = expected.keys() | record.properties.keys()
         paths = [change.path for change in self.changes if change.path[0] in recorded_keys]
+        # A mask matches any value above, even the empty string that stands for a removed property.
+        paths += [c.path for c in finding.changes if expected.get(str(c.path[0])) == MASK]
         self.unrecorded = [change.path for change in self.changes if change.path[0] not in recorded_keys]
         self.desired = build_desired(record, baseline, live, self.context, paths, self.ignored)
         self.refused = self._exclude_blocked()
