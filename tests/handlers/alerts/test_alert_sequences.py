@@ -183,6 +183,12 @@ class AlertMachine(RuleBasedStateMachine):
         self.stack.objects[key] = self.stack.objects.get(key, b"{").replace(old, old[:1] + b"x" + old[1:])
         self.record_lost |= key in (HISTORY, LEASE)
 
+    @rule(old=st.sampled_from([b"{", b'"v']))
+    def corrupt_snapshot_of_replaced_code(self, old: bytes) -> None:
+        self.edit("Function", 0, None)
+        self.corrupt_object(SNAPSHOT, old)
+        self.healthy_scan()
+
     @rule(body=st.sampled_from([b"{", b'{"version": 8, "resources": []}', b'{"version": 8}']))
     def scan_unreadable_state(self, body: bytes) -> None:
         state, self.stack.objects[STATE] = self.stack.objects[STATE], body
