@@ -118,10 +118,16 @@ def _build_row_context(row: FindingRow) -> dict[str, Any]:
 
 
 def _build_diff(row: FindingRow) -> Iterator[dict[str, Any]]:
-    """Yield the expected side and the live side."""
+    """Yield the expected side, except for an addition, and the live side."""
     expected, live = (row.sides.get(name, ABSENT) for name in ("stateValue", "awsValue"))
     label = _EXPECTED_LABELS.get(row.kind, "Expected")
-    yield {"name": label, "marker": "-", "css_class": "removed", "lines": format_diff_side(expected, live)}
+    if expected is not ABSENT:
+        yield {
+            "name": label,
+            "marker": "-",
+            "css_class": "removed",
+            "lines": format_diff_side(expected, live),
+        }
     yield {"name": "Live", "marker": "+", "css_class": "added", "lines": format_diff_side(live, expected)}
 
 
