@@ -198,7 +198,7 @@ def test_revert_treats_proxy_response_as_unknown(
 
 
 @pytest.mark.parametrize("fault", [drop_request, drop_response, return_sign_in_page, return_empty_body])
-@pytest.mark.parametrize("number", [1, 2, 3])
+@pytest.mark.parametrize("number", [1, 2, 3, 4])
 def test_accept_is_atomic_and_rerun_completes(
     number: int, fault: Any, run: CliRunner, injector: FaultInjector
 ) -> None:
@@ -208,8 +208,8 @@ def test_accept_is_atomic_and_rerun_completes(
     assert len(injector.writes) >= number
     assert "internal error" not in result.err + result.out
     (written,) = {str(row["properties"]["VisibilityTimeout"]) for row in read_state()["resources"].values()}
-    outcome = f"{'all' if written == '77' else 'nothing'} accepted, {describe_outcome(result)}"
-    step = ("acquire lock", "write state", "release lock")[number - 1]
+    outcome = f"state {'updated' if written == '77' else 'unchanged'}, {describe_outcome(result)}"
+    step = ("acquire lock", "write state", "write acceptances", "release lock")[number - 1]
     assert (
         outcome
         == load_documented_outcomes("An accept of ten resources")[
