@@ -31,7 +31,9 @@ def get_assignments(config: DeploymentConfig) -> dict[tuple[str, str, str], int]
 @pytest.fixture(scope="module")
 def sixty_stacks(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     folder = tmp_path_factory.mktemp("sixty")
-    (folder / "watched-stacks.toml").write_text('[defaults]\ndeployment = "Fleet"\n' + build_config(60))
+    (folder / "watched-stacks.toml").write_text(
+        '[defaults]\ndeployment = "Fleet"\nalert_subscriptions = ["oncall@shop.org"]\n' + build_config(60)
+    )
     return synthesize(folder / "watched-stacks.toml", folder / "out")
 
 
