@@ -21,11 +21,9 @@ EAGER_MODULES: Final = {
     "driftwarden.reports.document": "every scan leaves a report",
 }
 LAZY_MODULES: Final = {
-    "difflib": "a clean stack has no diffs to show",
     "driftwarden.notifications.alert.message": "most scans send no alert",
     "driftwarden.scan.attribution.lookup": "most scans find no drift",
     "driftwarden.cli": "the scanner does not use the CLI",
-    "driftwarden.compare.differ": "unchanged resources need no diff",
     "driftwarden.notifications.dispatcher": "most stacks have no sinks",
     "driftwarden.remediation.permissions": "only assumed roles need a session policy",
     "driftwarden.resources.services.s3": "service modules are imported on first use",

@@ -17,8 +17,6 @@ A rule file is TOML, with one table per rule:
     reason = "contains customer orders"
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from typing import Annotated, Any, Self
 
