@@ -162,6 +162,12 @@ def test_mask_with_an_empty_read_refuses_the_whole_resource(
     assert (account.drift("--revert", "-y").status, account.writes) == (2, [])
 
 
+@pytest.mark.parametrize("recorded", [REFERENCE, "***"])
+def test_next_steps_say_that_a_mask_is_permanent(account: Account, recorded: str) -> None:
+    deploy_stage(recorded, STALE)
+    assert ("cannot be reverted or accepted" in account.drift("--format", "html").out) is (recorded == "***")
+
+
 def test_no_echo_position_has_its_own_group(account: Account) -> None:
     row = deploy_stage("***", SECRET, **NO_ECHO)
     (report,) = account.drift("--json").reports

@@ -11,6 +11,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import StackRef, StateOrigin
 from driftwarden.resources.registry import get_declaration
+from driftwarden.secrets import MASK
 
 if TYPE_CHECKING:
     from driftwarden.reports.document import ScanReport, StateObject
@@ -89,6 +90,12 @@ class StackCommands:
             yield NextStep(
                 f"To keep {subject}, update the app and deploy, or run",
                 self._format_drift(selector, "--accept"),
+            )
+        # A report cannot tell a mask in the state from a value that the scan redacted.
+        if masked := next((item for item in changes if item.sides.get("stateValue") == MASK), None):
+            yield NextStep(
+                f"If the state itself records {masked.logical_id} {masked.path} as {MASK}, it cannot be "
+                "reverted or accepted. Use a secret reference in the app, or add an ignore rule"
             )
 
     def _format_drift(self, selector: str, *action: str) -> str:

@@ -149,6 +149,10 @@ def _apply_acceptances(
         if acceptance.target == "snapshot":
             values = find_unrecorded_values(record, replace_value(snapshot.values, path, acceptance.value))
             snapshot = snapshot.model_copy(update={"values": values})
+        elif path[0] not in record.baseline:
+            # The acceptance holds this uncaptured property, so its snapshot starts again.
+            values = replace_value(snapshot.values, path[:1], ABSENT)
+            snapshot = snapshot.model_copy(update={"values": values})
     return snapshot, deployment
 
 
