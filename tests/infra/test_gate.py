@@ -302,10 +302,10 @@ class TestRoles:
         }
         assert users == {"GateRecorder"}
         for role in ROLES:
-            reading = [
+            read_statements = [
                 s for s in example.get_allow_statements(role) if "s3:GetObject" in to_list(s["Action"])
             ]
-            can_read = "/approvals/*" in json.dumps([s["Resource"] for s in reading])
+            can_read = "/approvals/*" in json.dumps([s["Resource"] for s in read_statements])
             assert can_read is (role == "GateRecorder")
 
     def test_bucket_policy_protects_task_tokens(self, example: SynthesizedApp) -> None:

@@ -246,7 +246,7 @@ class LeakHarness:
             self.sent.extend({"asff": json.dumps(finding)} for finding in params["Findings"])
         if operation in handlers:
             return handlers[operation](params)
-        response = self.states.answer(operation, dict(params))
+        response = self.states.handle_request(operation, dict(params))
         return NotImplemented if response is None else response
 
     def _lookup_events(self, params: Mapping[str, Any]) -> Any:

@@ -41,7 +41,7 @@ PLACEMENTS: dict[str, str] = {
 def collect_outputs(harness: LeakHarness) -> Outputs:
     """Return the outputs of a scan, a dry run and an approval request."""
     outputs = {
-        "for people": harness.run_cli("drift", STACK, "--verbose"),
+        "text output": harness.run_cli("drift", STACK, "--verbose"),
         "in JSON": harness.run_cli("drift", STACK, "--json", "--undeclared", "drift"),
         **{
             name: harness.run_cli("drift", STACK, "--format", name, "--undeclared", "report")

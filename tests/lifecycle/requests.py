@@ -80,13 +80,13 @@ def stub_update(
         mock.patch.dict("os.environ", {"AWS_ACCESS_KEY_ID": "testing", "AWS_SECRET_ACCESS_KEY": "testing"}),
     ):
         access = ReadAccess(region=REGION, clients=_get_clients(), rate_limiter=RateLimiter())
-        reading = create_read_context(record, access, siblings or {record.logical_id: record})
-        result = run_read(reading)
+        read_context = create_read_context(record, access, siblings or {record.logical_id: record})
+        result = run_read(read_context)
         assert isinstance(result, LiveResource), result
         desired = {k: v for k, v in {**result.properties, **overrides}.items() if v is not ABSENT}
         yield (
             UpdateContext(
-                reading,
+                read_context,
                 clients=_get_clients(),
                 desired=desired,
                 live=result.properties,

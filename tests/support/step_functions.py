@@ -65,7 +65,7 @@ class FakeStepFunctions:
         """End an execution with the given status."""
         self.executions[execution].update(status=status, **extra)
 
-    def answer(self, operation: str, arguments: dict[str, Any]) -> Any:
+    def handle_request(self, operation: str, arguments: dict[str, Any]) -> Any:
         """Return the response to an API call, or None if the operation is not faked."""
         if operation == "SendTaskSuccess":
             return self._send_task_success(arguments["taskToken"], json.loads(arguments["output"]))

@@ -91,7 +91,7 @@ class PlannedChange(PlanItem):
         return self.to if "to" in self.model_fields_set else ABSENT
 
 
-class StateObject(StoredModel):
+class StateObjectRef(StoredModel):
     """The S3 state object that the plan is based on."""
 
     bucket: str
@@ -213,7 +213,7 @@ class PlanContent(StoredModel):
     account: str
     stack: str
     region: str
-    state: StateObject
+    state: StateObjectRef
     resources: tuple[PlannedResource, ...]
     refused: tuple[RefusedResource, ...]
     removals: tuple[RemovableResource, ...] = Field(default=())

@@ -35,7 +35,7 @@ from driftwarden.remediation.plan_models import (
     PlannedResource,
     RefusalKind,
     RefusedResource,
-    StateObject,
+    StateObjectRef,
 )
 from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.removal import plan_removal
@@ -87,7 +87,7 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
         account=scanner.context.account_id or "",
         stack=scanner.state.ref.name,
         region=scanner.state.ref.region,
-        state=StateObject.from_origin(scanner.state.origin),
+        state=StateObjectRef.from_origin(scanner.state.origin),
         resources=steps,
         refused=_sort_by_logical_id(
             [*_collect_refusals(planned), *unreadable, *_refuse_snapshot_changes(stack_scan)]

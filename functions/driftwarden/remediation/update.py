@@ -86,7 +86,7 @@ class UpdateContext:
 
     def __init__(
         self,
-        reading: ReadContext,
+        read_context: ReadContext,
         *,
         clients: Clients,
         desired: Properties,
@@ -95,18 +95,18 @@ class UpdateContext:
         timeouts: RevertTimeouts,
         pause: Callable[[float], None] = time.sleep,
     ) -> None:
-        self.reading = reading
-        self.record: ResourceState = reading.record
-        self.id = reading.id
-        self.parts = reading.parts
-        self.region = reading.region
+        self.read_context = read_context
+        self.record: ResourceState = read_context.record
+        self.id = read_context.id
+        self.parts = read_context.parts
+        self.region = read_context.region
         self.live = live
-        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, reading)
+        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, read_context)
         self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
         for name in self.withheld.keys() - live.keys():
             del self.desired[name]
         self.drifted = drifted - self.withheld.keys()
-        self.spec = reading.spec
+        self.spec = read_context.spec
         self._clients = clients
         self._timeouts = timeouts
         self._pause = pause
@@ -115,11 +115,11 @@ class UpdateContext:
     @property
     def account(self) -> str:
         """The caller's AWS account id."""
-        return self.reading.account
+        return self.read_context.account
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""
-        return self.reading.get(path, default)
+        return self.read_context.get(path, default)
 
     def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
@@ -153,17 +153,17 @@ class UpdateContext:
 
     def fill(self, template: Any, **extra: Any) -> Any:
         """Replace the placeholders in a request template. Keyword arguments define additional ones."""
-        reading = self.reading
+        read_context = self.read_context
         if extra:
-            reading = copy.copy(reading)
-            reading.responses = {**self.reading.responses, **extra}
-        return reading.fill(template)
+            read_context = copy.copy(read_context)
+            read_context.responses = {**self.read_context.responses, **extra}
+        return read_context.fill(template)
 
     def call_read(
         self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
     ) -> Any:
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
-        return self.reading.call(operation, params, not_configured_codes=not_configured_codes)
+        return self.read_context.call(operation, params, not_configured_codes=not_configured_codes)
 
     def call(
         self,
@@ -184,7 +184,7 @@ class UpdateContext:
             UpdateFailed: The request failed.
         """
         service, action = self._declared_operations[operation]
-        placeholder = find_request_placeholder(params, (self.live, *self.reading.responses.values()))
+        placeholder = find_request_placeholder(params, (self.live, *self.read_context.responses.values()))
         if placeholder is not None:
             raise UpdateWithheld(
                 f"{service}:{operation} was not sent: "
@@ -196,7 +196,7 @@ class UpdateContext:
         retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
         delays = iter(self._timeouts.retry_delays)
         while True:
-            self.reading.access.wait_for_quota(service, operation, region or self.region)
+            self.read_context.access.wait_for_quota(service, operation, region or self.region)
             try:
                 return _check_failed_entries(
                     getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
@@ -224,11 +224,11 @@ class UpdateContext:
     def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
         """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
 
-        def look() -> bool:
-            refresh_main_response(self.reading)
+        def refresh_and_check() -> bool:
+            refresh_main_response(self.read_context)
             return condition(self)
 
-        self.poll(look)
+        self.poll(refresh_and_check)
 
     def poll(self, condition: Callable[[], bool]) -> None:
         """Call a function until it returns true, raising UpdateFailed on timeout."""
@@ -240,10 +240,10 @@ class UpdateContext:
 
 
 def _find_withheld(
-    desired: Properties, live: Properties, drifted: frozenset[str], reading: ReadContext
+    desired: Properties, live: Properties, drifted: frozenset[str], read_context: ReadContext
 ) -> dict[str, str]:
     """Return the reason, by name, for each drifted property that contains a mask or reference."""
-    alternates = get_type_rules(reading.record.resource_type).alternates
+    alternates = get_type_rules(read_context.record.resource_type).alternates
     reasons: dict[str, str] = {}
     for name in sorted(drifted & desired.keys()):
         live_value = live.get(name, live.get(alternates.get(name, ""), ABSENT))

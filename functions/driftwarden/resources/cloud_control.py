@@ -31,9 +31,9 @@ _NOT_UPDATABLE: Final = "NotUpdatable"
 _TERMINAL_STATUSES: Final = frozenset({"SUCCESS", "FAILED", "CANCEL_COMPLETE"})
 
 
-def _read(reading: ResourceRead) -> Mapping[str, Any]:
-    response = reading.call(
-        "GetResource", {"TypeName": reading.record.resource_type, "Identifier": reading.id}
+def _read(context: ResourceRead) -> Mapping[str, Any]:
+    response = context.call(
+        "GetResource", {"TypeName": context.record.resource_type, "Identifier": context.id}
     )
     properties: dict[str, Any] = json.loads(response["ResourceDescription"]["Properties"])
     tags = properties.get("Tags")
@@ -63,7 +63,7 @@ def apply_rebased_patch(update: ResourceUpdate) -> None:
         UpdateNotSupported: The primary identifier is unknown, or write-only properties would be lost.
     """
     schema = get_schema(update.record.resource_type)
-    declared = update.reading.properties
+    declared = update.read_context.properties
     write_only = [path[0] for path in (schema.write_only if schema else ()) if _has_value_at(declared, path)]
     if schema is None or write_only:
         names = ", ".join(dict.fromkeys(write_only)) or "its properties"
@@ -98,7 +98,7 @@ def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
 
 def _find_identifier_part(update: ResourceUpdate, name: str) -> Any:
     response_values = (update.get(f"main.{api_name}") for api_name in (name, f"{name[0].lower()}{name[1:]}"))
-    sources = (update.live, update.reading.properties, update.record.attributes)
+    sources = (update.live, update.read_context.properties, update.record.attributes)
     candidates = (*(source.get(name, ABSENT) for source in sources), *response_values)
     return next((found for found in candidates if isinstance(found, str) and found), ABSENT)
 

@@ -34,7 +34,7 @@ _WRONG_REGION_STATUSES = frozenset({301, 400})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StateObject:
+class FetchedObject:
     """An object read from the state bucket. `etag` includes S3's quotes; `last_modified` is ISO 8601."""
 
     key: str
@@ -71,7 +71,7 @@ class StateBucket:
         self._owner_confirmed = owner_confirmed
         self._bucket_params: dict[str, Any] = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
 
-    def get(self, key: str) -> StateObject | None:
+    def get(self, key: str) -> FetchedObject | None:
         """Return the object at `key`, or None if it does not exist."""
         with self._translate_errors("GetObject", key):
             try:
@@ -82,7 +82,7 @@ class StateBucket:
                 raise
             body = response["Body"].read()
         modified = response.get("LastModified")
-        return StateObject(
+        return FetchedObject(
             key=key,
             body=body,
             etag=response["ETag"],

@@ -17,7 +17,7 @@ from driftwarden.core.model import ForeignResource, ResourceState, StackRef, Sta
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.credentials import mask_credentials
-from driftwarden.state.bucket import StateObject
+from driftwarden.state.bucket import FetchedObject
 from driftwarden.state.schema import decode_document, get_legacy_region, read_document
 
 _PAYLOAD_PROPERTIES: Final = frozenset(
@@ -55,7 +55,7 @@ class StackDeclarations:
         return [ForeignResource(stack=self.ref, resource_type=type_name, **row) for row in rows]
 
 
-def extract_declarations(stored: StateObject, ref: StackRef, bucket: str) -> StackDeclarations:
+def extract_declarations(stored: FetchedObject, ref: StackRef, bucket: str) -> StackDeclarations:
     """Summarize a state file. Captured values are dropped, credentials masked, references unresolved."""
     origin = StateOrigin(bucket=bucket, key=stored.key, etag=stored.etag)
     try:

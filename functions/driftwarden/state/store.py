@@ -26,7 +26,7 @@ from driftwarden.core.model import Acceptance, OtherStacks, StackRef, StackState
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.secrets import Redactor
 from driftwarden.state.acceptances import attach_acceptances, save_acceptances
-from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
+from driftwarden.state.bucket import FetchedObject, ObjectVersion, StateBucket, find_bucket
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.state.lock import LockOperation, StackLock, read_lock
 from driftwarden.state.nested_stacks import add_ancestor_regions
@@ -292,13 +292,13 @@ class StateStore:
         except StateUnreadable:
             return ""
 
-    def _fetch(self, ref: StackRef) -> tuple[StateObject, dict[str, Any]]:
+    def _fetch(self, ref: StackRef) -> tuple[FetchedObject, dict[str, Any]]:
         stored = self.bucket.get(self._keys.build_state_key(ref)) if ref.region else None
         if stored is None:
             return self._fetch_legacy(ref)
         return stored, decode_document(stored.body, ref, self._build_origin(stored))
 
-    def _fetch_legacy(self, ref: StackRef) -> tuple[StateObject, dict[str, Any]]:
+    def _fetch_legacy(self, ref: StackRef) -> tuple[FetchedObject, dict[str, Any]]:
         stored = self.bucket.get(self._keys.build_legacy_state_key(ref.name))
         if stored is None:
             raise self._build_not_found_error(ref)
@@ -322,7 +322,7 @@ class StateStore:
             "restore its previous S3 version."
         )
 
-    def _build_origin(self, stored: StateObject) -> StateOrigin:
+    def _build_origin(self, stored: FetchedObject) -> StateOrigin:
         return StateOrigin(
             bucket=self.bucket.name,
             key=stored.key,

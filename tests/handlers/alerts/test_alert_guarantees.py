@@ -168,14 +168,14 @@ class TestIgnoreFile:
         assert secret not in repr((stack.messages, stack.objects))
 
 
-def iter_damaged(value: Any, garbage: Any) -> Iterator[Any]:
+def iter_corrupted(value: Any, garbage: Any) -> Iterator[Any]:
     """Yield a copy of a JSON value for each field, with that field replaced."""
     yield garbage
     if isinstance(value, dict):
         for key, item in value.items():
-            yield from ({**value, key: damaged} for damaged in iter_damaged(item, garbage))
+            yield from ({**value, key: corrupted} for corrupted in iter_corrupted(item, garbage))
     elif isinstance(value, list) and value:
-        yield from ([damaged, *value[1:]] for damaged in iter_damaged(value[0], garbage))
+        yield from ([corrupted, *value[1:]] for corrupted in iter_corrupted(value[0], garbage))
 
 
 class TestCorruptObjects:
@@ -204,10 +204,10 @@ class TestCorruptObjects:
         edit(stack, "DeleteObject", Function=5)
         stack.wait(1)
         objects = dict(stack.objects)
-        for damaged in iter_damaged(json.loads(objects[key]), garbage):
-            stack.objects = {**objects, key: json.dumps(damaged).encode()}
-            assert not any(alert["over"] for alert in stack.scan()), damaged
-            assert stack.response.get("exitStatus") == 1, damaged
+        for corrupted in iter_corrupted(json.loads(objects[key]), garbage):
+            stack.objects = {**objects, key: json.dumps(corrupted).encode()}
+            assert not any(alert["over"] for alert in stack.scan()), corrupted
+            assert stack.response.get("exitStatus") == 1, corrupted
 
     def test_finding_stays_open_without_any_snapshot(self, stack: WatchedStack) -> None:
         edit(stack, Function=5, Queue=5)

@@ -56,7 +56,7 @@ class AlertMachine(RuleBasedStateMachine):
     Attributes:
         expected: The value at which each resource has no finding.
         reasons: The end reasons that became true since the last healthy scan.
-        told: Severities alerted since a finding was last called resolved, oldest first.
+        alerted_levels: Severities alerted since a finding was last called resolved, oldest first.
         shown: Resources that the last alert about them showed as drifted.
         flapping: Resources whose suppression was announced.
         record_lost: The record of an alert was lost from both the history and the lease. The alert may then
@@ -69,7 +69,7 @@ class AlertMachine(RuleBasedStateMachine):
         totals["steps"] -= 1  # Invariants also run before the first step.
         self.expected = dict(self.stack.live)
         self.reasons: dict[str, set[str]] = defaultdict(set)
-        self.told: dict[str, list[str]] = defaultdict(list)
+        self.alerted_levels: dict[str, list[str]] = defaultdict(list)
         self.shown: set[str] = set()
         self.flapping: set[str] = set()
         self.notices: list[str] = []
@@ -210,15 +210,15 @@ class AlertMachine(RuleBasedStateMachine):
             if (name := entry["logicalId"]) in PATHS:
                 assert not self.is_drifted(name), f"{name} is still drifted"
                 assert entry["state"] in self.reasons[name], f"{name} was not {entry['state']}"
-                self.told[name].clear()
+                self.alerted_levels[name].clear()
         if alert["kind"] == "resolved":
             for name in scope:
                 assert self.is_hidden(name) or not self.is_drifted(name), f"{name} is still drifted"
-                self.told[name].clear()
+                self.alerted_levels[name].clear()
         self.shown -= scope
         for entry in (*alert.get("severities", ()), *alert.get("unverified", ())):
             if "severity" in entry:
-                self.told[entry["logicalId"]].append(entry["severity"])
+                self.alerted_levels[entry["logicalId"]].append(entry["severity"])
                 self.shown.add(entry["logicalId"])
         self.flapping |= {entry["logicalId"] for entry in alert.get("flapping", ())}
         self.notices += [notice["kind"] for notice in alert.get("notices", ())]
@@ -232,8 +232,8 @@ class AlertMachine(RuleBasedStateMachine):
         levels = {entry.logical_id: entry.level for entry in document.report.severities}
         assert set(levels) == {name for name in PATHS if self.is_drifted(name) and not self.is_hidden(name)}
         for name, level in levels.items():
-            told = self.told[name] if self.record_lost else self.told[name][-1:]
-            assert level in told, f"{name} was not alerted as {level}"
+            alerted_levels = self.alerted_levels[name] if self.record_lost else self.alerted_levels[name][-1:]
+            assert level in alerted_levels, f"{name} was not alerted as {level}"
             self.reasons[name].clear()
         if not self.record_lost:
             assert self.shown & set(PATHS) <= {*levels, *self.flapping}, "an end was not alerted"

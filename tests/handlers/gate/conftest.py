@@ -81,7 +81,7 @@ class ApiCallRecorder:
             return {
                 "Events": [{"CloudTrailEvent": make_cloudtrail_event(*item)} for item in self.trail.items()]
             }
-        return self.states.answer(operation, arguments)
+        return self.states.handle_request(operation, arguments)
 
     @property
     def tokens(self) -> list[str]:

@@ -267,7 +267,7 @@ class TestDecisions:
 class TestWithRealHandlers:
     @pytest.fixture
     def whole(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Any, Interpreter]]:
-        monkeypatch.setattr(type(gate.states), "answer", lambda self, operation, arguments: None)
+        monkeypatch.setattr(type(gate.states), "handle_request", lambda self, operation, arguments: None)
         monkeypatch.setattr(
             "driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5)
         )

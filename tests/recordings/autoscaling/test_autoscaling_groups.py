@@ -118,13 +118,15 @@ def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any,
 
 
 @pytest.mark.parametrize(
-    ("message", "gone"),
+    ("message", "is_deleted"),
     [("AutoScalingGroup name not found - g", True), ("1 validation error detected", False)],
 )
-def test_validation_error_message_decides_deletion(group: Any, read: Any, message: str, gone: bool) -> None:
+def test_validation_error_message_decides_deletion(
+    group: Any, read: Any, message: str, is_deleted: bool
+) -> None:
     group.add_error("autoscaling:DescribeAutoScalingGroups", "ValidationError")
     group["autoscaling:DescribeAutoScalingGroups"].response["Error"]["Message"] = message
 
     result = read("AWS::AutoScaling::AutoScalingGroup", "g")
 
-    assert result == DeletedResource() if gone else isinstance(result, ReadFailure)
+    assert result == DeletedResource() if is_deleted else isinstance(result, ReadFailure)

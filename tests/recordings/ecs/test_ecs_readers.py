@@ -251,13 +251,15 @@ def test_deregistered_task_definition_is_deleted(responses: Any, read: Any) -> N
 
 
 @pytest.mark.parametrize(
-    ("message", "gone"),
+    ("message", "is_deleted"),
     [("Unable to describe task definition.", True), ("You may not do this.", False)],
 )
-def test_client_error_message_decides_deletion(responses: Any, read: Any, message: str, gone: bool) -> None:
+def test_client_error_message_decides_deletion(
+    responses: Any, read: Any, message: str, is_deleted: bool
+) -> None:
     responses.add_error("ecs:DescribeTaskDefinition", "ClientException")
     responses["ecs:DescribeTaskDefinition"].response["Error"]["Message"] = message
 
     result = read("AWS::ECS::TaskDefinition", TASK)
 
-    assert result == DeletedResource() if gone else isinstance(result, ReadFailure)
+    assert result == DeletedResource() if is_deleted else isinstance(result, ReadFailure)

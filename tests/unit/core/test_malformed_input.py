@@ -203,11 +203,11 @@ TYPES = (
 def test_arbitrary_response_yields_a_read_result(
     monkeypatch: pytest.MonkeyPatch, type_name: str, data: st.DataObject
 ) -> None:
-    def answer(client: Any, operation: str, params: Any) -> Any:
+    def fake_api_call(client: Any, operation: str, params: Any) -> Any:
         members = client.meta.service_model.operation_model(operation).output_shape.members
         return {name: data.draw(json_values) for name in members}
 
-    monkeypatch.setattr(BaseClient, "_make_api_call", answer)
+    monkeypatch.setattr(BaseClient, "_make_api_call", fake_api_call)
     record = ResourceState(logical_id="It", resource_type=type_name, physical_id="it", properties={})
     clients = Clients(region="eu-west-1")
     clients.__dict__["account_id"] = "123456789012"

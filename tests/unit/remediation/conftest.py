@@ -83,11 +83,11 @@ def run_update(requests: tuple[Requests, dict[str, Any]]) -> RunUpdate:
             properties=properties or {},
         )
         access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
-        reading = ReadContext(spec, record, access, {})
-        reading.responses.update(read_responses)
+        read_context = ReadContext(spec, record, access, {})
+        read_context.responses.update(read_responses)
         table.update(responses or {})
         update = UpdateContext(
-            reading,
+            read_context,
             clients=access.clients,
             desired={**live, **desired},
             live=live,

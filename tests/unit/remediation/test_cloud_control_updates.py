@@ -29,11 +29,11 @@ def make_progress_event(status: str, **extra: Any) -> dict[str, Any]:
 def update_workgroup(live: dict[str, Any], desired: dict[str, Any]) -> None:
     clients = Clients(region="eu-west-1")
     record = ResourceState(logical_id="Group", resource_type=KIND, physical_id="group", properties={})
-    reading = create_read_context(
+    read_context = create_read_context(
         record, ReadAccess(region="eu-west-1", clients=clients, rate_limiter=RateLimiter()), {}
     )
     update = UpdateContext(
-        reading,
+        read_context,
         clients=clients,
         desired={**live, **desired},
         live=live,

@@ -177,9 +177,9 @@ def make_workgroup_update(live: dict[str, Any], desired: dict[str, Any]) -> Upda
     kind = "AWS::Athena::WorkGroup"
     record = ResourceState(logical_id="Subject", resource_type=kind, physical_id="w", properties={})
     access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
-    reading = create_read_context(record, access, {})
+    read_context = create_read_context(record, access, {})
     return UpdateContext(
-        reading,
+        read_context,
         clients=access.clients,
         desired={**live, **desired},
         live=live,

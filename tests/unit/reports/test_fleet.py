@@ -112,10 +112,12 @@ def test_chart_counts_findings_between_scans_until_the_stack_is_destroyed(timeli
     timeline.scan(make_drifted(), make_critical())
     timeline.scan(make_drifted(), after=48 * HOUR)
     now = START + timedelta(days=3)
-    gone = _make_row(
+    destroyed_row = _make_row(
         "Gone", SeverityLevel.LOW, dailyCounts={"2025-01-01": {"low": 3}}, destroyedAt="2026-03-02T08:00:00Z"
     )
-    report = build_fleet_report([build_row_from_history(timeline.history, None, now=now), gone], now=now)
+    report = build_fleet_report(
+        [build_row_from_history(timeline.history, None, now=now), destroyed_row], now=now
+    )
     assert json.loads(json.dumps(list(report.daily_counts.values())[-5:])) == [
         {"low": 3},
         {"critical": 1, "medium": 1, "low": 3},

@@ -123,11 +123,11 @@ def test_lease_released_during_read_is_acquired(
     client = world.bucket.client
     real = client.get_object
 
-    def gone(**arguments: Any) -> Any:
+    def get_deleted_object(**arguments: Any) -> Any:
         release_lease(world.bucket, STACK, lease)
         return real(**arguments)
 
-    monkeypatch.setattr(client, "get_object", gone)
+    monkeypatch.setattr(client, "get_object", get_deleted_object)
     _assert_acquired(_acquire(world, "two"))
 
 

@@ -126,11 +126,11 @@ def test_definition_returned_as_string_is_equivalent(
     record = build_state_machine(make_record, form, PW)
     baseline = resolve_with(record, pw=CURRENT)
 
-    def answered(password: str) -> dict[str, Any]:
+    def build_live_properties(password: str) -> dict[str, Any]:
         return {"DefinitionString": json.dumps(build_live(password)["Definition"]), "RoleArn": "r"}
 
-    assert get_masked_changes(record, baseline, answered(f"Bearer {CURRENT}")) == ()
-    result = get_masked_changes(record, baseline, answered(f"Bearer {OTHER}"))
+    assert get_masked_changes(record, baseline, build_live_properties(f"Bearer {CURRENT}")) == ()
+    result = get_masked_changes(record, baseline, build_live_properties(f"Bearer {OTHER}"))
     assert result
     assert OTHER not in dump_text(result)
 

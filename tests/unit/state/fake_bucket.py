@@ -7,7 +7,7 @@ from collections.abc import Callable
 from itertools import count
 
 from driftwarden.core.errors import StateConflict, StateError
-from driftwarden.state.bucket import ObjectVersion, StateObject
+from driftwarden.state.bucket import FetchedObject, ObjectVersion
 
 
 class FakeStateBucket:
@@ -21,13 +21,13 @@ class FakeStateBucket:
         self.after_request: Callable[[str], None] = lambda operation: None
         self._etags = count()
 
-    def get(self, key: str) -> StateObject | None:
+    def get(self, key: str) -> FetchedObject | None:
         self.before_request("get")
         stored = self.objects.get(key)
         self.after_request("get")
         if stored is None:
             return None
-        return StateObject(key=key, body=stored[0], etag=stored[1], version_id=None, last_modified=None)
+        return FetchedObject(key=key, body=stored[0], etag=stored[1], version_id=None, last_modified=None)
 
     def create(self, key: str, body: bytes) -> ObjectVersion:
         self.before_request("create")

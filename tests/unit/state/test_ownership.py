@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import OtherStacks, StackRef
-from driftwarden.state.bucket import StateBucket, StateObject
+from driftwarden.state.bucket import FetchedObject, StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership import OwnershipIndex
 
@@ -21,7 +21,7 @@ class CountingBucket:
 
     def __init__(self) -> None:
         self.name = str(uuid.uuid4())
-        self.objects: dict[str, StateObject] = {}
+        self.objects: dict[str, FetchedObject] = {}
         self.downloads: list[str] = []
         self.denied: set[str] = set()
 
@@ -29,7 +29,7 @@ class CountingBucket:
         row = {"resourceType": type_name, "physicalId": folder, "properties": {}, **fields}
         body = json.dumps({"region": "us-east-1", "resources": {"Item": row}}).encode()
         key = f"cdkd/{folder}/state.json"
-        self.objects[key] = StateObject(
+        self.objects[key] = FetchedObject(
             key=key, body=body, etag=str(hash(body)), version_id=None, last_modified=None
         )
 
@@ -38,7 +38,7 @@ class CountingBucket:
             raise StateError("listing denied")
         return {key: stored.etag for key, stored in self.objects.items()}
 
-    def get(self, key: str) -> StateObject:
+    def get(self, key: str) -> FetchedObject:
         if key in self.denied:
             raise StateError("download denied")
         self.downloads.append(key)

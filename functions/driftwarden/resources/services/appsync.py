@@ -192,38 +192,38 @@ DATA_SOURCE = ResourceType(
 )
 
 
-def _read_data_source_name(reading: ResourceRead) -> Any:
-    return ABSENT if _is_pipeline(reading) else reading.get("main.dataSourceName", "") or ABSENT
+def _read_data_source_name(context: ResourceRead) -> Any:
+    return ABSENT if _is_pipeline(context) else context.get("main.dataSourceName", "") or ABSENT
 
 
-def _read_pipeline(reading: ResourceRead) -> Any:
-    if not _is_pipeline(reading):
+def _read_pipeline(context: ResourceRead) -> Any:
+    if not _is_pipeline(context):
         return ABSENT
-    return {"Functions": reading.get("main.pipelineConfig.functions", [])}
+    return {"Functions": context.get("main.pipelineConfig.functions", [])}
 
 
-def _is_pipeline(reading: ResourceRead) -> bool:
-    return bool(reading.get("main.kind") == "PIPELINE")
+def _is_pipeline(context: ResourceRead) -> bool:
+    return bool(context.get("main.kind") == "PIPELINE")
 
 
-def _runs_code(reading: ResourceRead) -> bool:
-    return bool(reading.get("main.runtime.name", ""))
+def _runs_code(context: ResourceRead) -> bool:
+    return bool(context.get("main.runtime.name", ""))
 
 
-def _read_code(reading: ResourceRead) -> Any:
-    return reading.get("main.code", "") if _runs_code(reading) else ABSENT
+def _read_code(context: ResourceRead) -> Any:
+    return context.get("main.code", "") if _runs_code(context) else ABSENT
 
 
-def _read_runtime(reading: ResourceRead) -> Any:
-    return capitalize_keys()(reading.get("main.runtime")) if _runs_code(reading) else ABSENT
+def _read_runtime(context: ResourceRead) -> Any:
+    return capitalize_keys()(context.get("main.runtime")) if _runs_code(context) else ABSENT
 
 
-def _read_request_template(reading: ResourceRead) -> Any:
-    return ABSENT if _runs_code(reading) else reading.get("main.requestMappingTemplate", "")
+def _read_request_template(context: ResourceRead) -> Any:
+    return ABSENT if _runs_code(context) else context.get("main.requestMappingTemplate", "")
 
 
-def _read_response_template(reading: ResourceRead) -> Any:
-    return ABSENT if _runs_code(reading) else reading.get("main.responseMappingTemplate", "")
+def _read_response_template(context: ResourceRead) -> Any:
+    return ABSENT if _runs_code(context) else context.get("main.responseMappingTemplate", "")
 
 
 RESOLVER = ResourceType(
@@ -265,9 +265,9 @@ def _extract_schema(response: Mapping[str, Any], _: ResourceRead) -> Any:
     return response["schema"].read().decode() or ABSENT
 
 
-def _read_definition(reading: ResourceRead) -> Any:
+def _read_definition(context: ResourceRead) -> Any:
     """Return the formatted live schema, or the template's text if only the formatting differs."""
-    live, declared = reading.get("main"), reading.get("props.Definition")
+    live, declared = context.get("main"), context.get("props.Definition")
     if not isinstance(declared, str):
         return _format_schema(live)
     return declared if _format_schema(declared) == _format_schema(live) else _format_schema(live)
@@ -337,7 +337,7 @@ API_KEY = ResourceType(
             "ListApiKeys",
             {"apiId": "{id.0}"},
             result_path="apiKeys",
-            match=lambda key, reading: key.get("id") == reading.parts[1],
+            match=lambda key, context: key.get("id") == context.parts[1],
             paginate=True,
         ),
     ),

@@ -65,8 +65,8 @@ RUNTIME = ResourceType(
 )
 
 
-def _get_evaluator_id(reading: ResourceRead) -> str:
-    return reading.id.rpartition(":evaluator/")[2]
+def _get_evaluator_id(context: ResourceRead) -> str:
+    return context.id.rpartition(":evaluator/")[2]
 
 
 def _convert_tags_unsorted(tags: Mapping[str, str]) -> list[dict[str, str]]:
@@ -102,7 +102,7 @@ EVALUATOR = ResourceType(
 )
 
 
-def _read_no_properties(reading: ResourceRead) -> dict[str, Any]:
+def _read_no_properties(context: ResourceRead) -> dict[str, Any]:
     """Return no properties, because CloudFormation has no schema for this type."""
     return {}
 

@@ -8,7 +8,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.types import ResourceType
 
 
-def _read_no_properties(reading: ResourceRead) -> dict[str, Any]:
+def _read_no_properties(context: ResourceRead) -> dict[str, Any]:
     """Return no properties: a wait condition handle is only a URL, and no API describes it."""
     return {}
 

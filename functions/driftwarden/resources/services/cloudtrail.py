@@ -23,14 +23,14 @@ def _convert_basic_selectors(response: Mapping[str, Any]) -> Any:
     return ABSENT if response.get("AdvancedEventSelectors") else response.get("EventSelectors") or []
 
 
-def _read_insights(reading: ResourceRead) -> Any:
+def _read_insights(context: ResourceRead) -> Any:
     """Read Insights selectors. cdkd does not capture EventCategories, so include it only if declared."""
-    declared = reading.properties.get("InsightSelectors")
+    declared = context.properties.get("InsightSelectors")
     declares_categories = isinstance(declared, list) and any(
         "EventCategories" in s for s in declared if isinstance(s, dict)
     )
     fields = pick("InsightType", "EventCategories") if declares_categories else pick("InsightType")
-    return map_items(fields)(reading.get("insights", []))
+    return map_items(fields)(context.get("insights", []))
 
 
 def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:

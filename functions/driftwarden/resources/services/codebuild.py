@@ -86,8 +86,8 @@ def _convert_vpc(config: Mapping[str, Any]) -> dict[str, Any]:
     return {"Subnets": [], "SecurityGroupIds": []} | converted
 
 
-def _read_environment(reading: ResourceRead) -> dict[str, Any]:
-    converted: dict[str, Any] = _ENVIRONMENT(reading.get("main.environment", {}))
+def _read_environment(context: ResourceRead) -> dict[str, Any]:
+    converted: dict[str, Any] = _ENVIRONMENT(context.get("main.environment", {}))
     return {"EnvironmentVariables": []} | converted
 
 
@@ -108,9 +108,9 @@ def _convert_triggers(webhook: Mapping[str, Any]) -> dict[str, Any]:
     return {"Webhook": True} | converted
 
 
-def _get_live_tags(reading: ResourceRead) -> Any:
+def _get_live_tags(context: ResourceRead) -> Any:
     """Return the live tags to resend, because UpdateProject removes omitted tags."""
-    return capitalize_keys().write(tag_list(reading.get("main.tags", [])))
+    return capitalize_keys().write(tag_list(context.get("main.tags", [])))
 
 
 _STRUCTURES: Final = ("artifacts", "environment", "secondaryArtifacts", "secondarySources", "source")
@@ -120,7 +120,7 @@ _UNCAPTURED_FIELDS: Final = ("auth", "bucketOwnerAccess", "hostKernel")
 
 def _preserve_uncaptured_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Resend uncaptured fields such as source credentials, because the update replaces whole structures."""
-    declared = capitalize_keys().write(update.reading.properties)
+    declared = capitalize_keys().write(update.read_context.properties)
     replaced = {
         name: _merge_uncaptured(request[name], declared.get(name) or {}, update.get(f"main.{name}", {}))
         for name in _STRUCTURES

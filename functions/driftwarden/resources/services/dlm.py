@@ -13,10 +13,10 @@ from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
 
 
-def _read_default_policy_type(reading: ResourceRead) -> Any:
+def _read_default_policy_type(context: ResourceRead) -> Any:
     return (
-        reading.get("main.PolicyDetails.ResourceType")
-        if reading.get("main.DefaultPolicy") is True
+        context.get("main.PolicyDetails.ResourceType")
+        if context.get("main.DefaultPolicy") is True
         else ABSENT
     )
 

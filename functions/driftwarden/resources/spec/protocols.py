@@ -74,7 +74,7 @@ class ResourceUpdate(Protocol):
     def record(self) -> ResourceState: ...
 
     @property
-    def reading(self) -> ResourceRead: ...
+    def read_context(self) -> ResourceRead: ...
 
     @property
     def desired(self) -> Properties: ...
@@ -131,4 +131,4 @@ class ResourceUpdate(Protocol):
 
 def template_declares(*names: str) -> Callable[[ResourceRead], bool]:
     """Build a `Call.when` condition that is true if the template declares any of these properties."""
-    return lambda reading: any(reading.get(f"props.{name}") is not ABSENT for name in names)
+    return lambda context: any(context.get(f"props.{name}") is not ABSENT for name in names)

@@ -48,7 +48,7 @@ def test_unsupported_operation_is_called_once(
 ) -> None:
     requested: list[str] = []
 
-    def answer(_: Any, operation: str, params: Any) -> Any:
+    def fake_api_call(_: Any, operation: str, params: Any) -> Any:
         requested.append(operation)
         if operation == "DescribeLogGroups":
             return {"logGroups": [{"logGroupName": params["logGroupNamePrefix"], "arn": "arn:a"}]}
@@ -56,7 +56,7 @@ def test_unsupported_operation_is_called_once(
             return {"tags": {}}
         raise ClientError({"Error": {"Code": "UnknownOperationException", "Message": ""}}, operation)
 
-    monkeypatch.setattr(BaseClient, "_make_api_call", answer)
+    monkeypatch.setattr(BaseClient, "_make_api_call", fake_api_call)
     access = ReadAccess(region="eu-west-1", clients=Clients(region="eu-west-1"), rate_limiter=RateLimiter())
     for name in ("/a", "/b"):
         group = ResourceState(

@@ -15,27 +15,27 @@ _KEY_CASING: Final = capitalize_keys(
 _METHOD: Final = rename_fields({"httpMethod": "integrationHttpMethod"})
 
 
-def read_integration(reading: ResourceRead) -> Any:
+def read_integration(context: ResourceRead) -> Any:
     """Return the integration in the baseline's format: API names if captured, else template names."""
-    response = reading.get("main.methodIntegration")
-    if _baseline_uses_api_format(reading, "Integration"):
+    response = context.get("main.methodIntegration")
+    if _baseline_uses_api_format(context, "Integration"):
         return {} if response is ABSENT else response
     return ABSENT if response is ABSENT else _to_template_format(response)
 
 
-def read_method_responses(reading: ResourceRead) -> Any:
+def read_method_responses(context: ResourceRead) -> Any:
     """Return the method responses in the baseline's format: a map by status code, or a template list."""
-    response = reading.get("main.methodResponses")
-    if _baseline_uses_api_format(reading, "MethodResponses"):
+    response = context.get("main.methodResponses")
+    if _baseline_uses_api_format(context, "MethodResponses"):
         return {} if response is ABSENT else response
     return ABSENT if response is ABSENT else _to_response_list(response)
 
 
-def _baseline_uses_api_format(reading: ResourceRead, name: str) -> bool:
+def _baseline_uses_api_format(context: ResourceRead, name: str) -> bool:
     """Detect the baseline's format. After an accept, a captured value may be in template format."""
-    observed = reading.record.observed
+    observed = context.record.observed
     if observed is None:
-        return name not in reading.properties
+        return name not in context.properties
     captured = observed.get(name)
     return not (isinstance(captured, list) or (isinstance(captured, dict) and _is_template_format(captured)))
 

@@ -45,11 +45,11 @@ DEPLOYMENT = ResourceType(
 )
 
 
-def _read_authorizer_id(reading: ResourceRead) -> Any:
+def _read_authorizer_id(context: ResourceRead) -> Any:
     """Ignore the stale authorizer id that AWS may return for a method that no longer uses one."""
-    if reading.get("main.authorizationType") not in _WITH_AUTHORIZER:
+    if context.get("main.authorizationType") not in _WITH_AUTHORIZER:
         return ABSENT
-    return reading.get("main.authorizerId", "")
+    return context.get("main.authorizerId", "")
 
 
 _INTEGRATION_SCALARS: Final = frozenset(

@@ -14,10 +14,10 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite
 from driftwarden.resources.spec.warnings import RevertWarning
 
 
-def _read_method_settings(reading: ResourceRead) -> Any:
+def _read_method_settings(context: ResourceRead) -> Any:
     """Read only the declared settings, if there are any; AWS returns every setting for each method."""
-    responses = reading.get("main.methodSettings", {})
-    declared = reading.properties.get("MethodSettings")
+    responses = context.get("main.methodSettings", {})
+    declared = context.properties.get("MethodSettings")
     if not isinstance(declared, list) or not declared:
         return [_read_method_setting(_list_all_settings(key), responses) for key in responses] or ABSENT
     return [_read_method_setting(entry, responses) for entry in declared]
@@ -73,13 +73,13 @@ _CANARY: Final = capitalize_keys("stageVariableOverrides")
 _CANARY_DEFAULTS: Final = {"percentTraffic": 0, "useStageCache": False, "stageVariableOverrides": {}}
 
 
-def _build_arn(reading: ResourceRead) -> str:
+def _build_arn(context: ResourceRead) -> str:
     """Build the stage ARN, which the API does not return. It has no account id."""
     from botocore.session import get_session
 
-    partition = get_session().get_partition_for_region(reading.region)
-    api = reading.fill(REST_API)
-    return f"arn:{partition}:apigateway:{reading.region}::/restapis/{api}/stages/{reading.id}"
+    partition = get_session().get_partition_for_region(context.region)
+    api = context.fill(REST_API)
+    return f"arn:{partition}:apigateway:{context.region}::/restapis/{api}/stages/{context.id}"
 
 
 _TAGS = TagWrite(

@@ -26,17 +26,17 @@ from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceTy
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 
-def _read_deployment_id(reading: ResourceRead) -> Any:
+def _read_deployment_id(context: ResourceRead) -> Any:
     """Read the deployment id only if it is declared, because auto-deploy keeps changing it."""
-    return reading.get("main.DeploymentId") if "DeploymentId" in reading.properties else ABSENT
+    return context.get("main.DeploymentId") if "DeploymentId" in context.properties else ABSENT
 
 
-def _build_arn(reading: ResourceRead, path: str) -> str:
+def _build_arn(context: ResourceRead, path: str) -> str:
     """Build an API Gateway ARN, which the API does not return. It has no account id."""
     from botocore.session import get_session
 
-    partition = get_session().get_partition_for_region(reading.region)
-    return f"arn:{partition}:apigateway:{reading.region}::{path}"
+    partition = get_session().get_partition_for_region(context.region)
+    return f"arn:{partition}:apigateway:{context.region}::{path}"
 
 
 def _build_tag_write(arn: Callable[[ResourceRead], str]) -> TagWrite:
@@ -48,7 +48,7 @@ def _build_tag_write(arn: Callable[[ResourceRead], str]) -> TagWrite:
 
 _API = Write("UpdateApi", {"ApiId": "{id}"})
 _DELETE_CORS_CONFIGURATION = Write("DeleteCorsConfiguration", {"ApiId": "{id}"})
-_API_TAGS = _build_tag_write(lambda reading: _build_arn(reading, f"/apis/{reading.id}"))
+_API_TAGS = _build_tag_write(lambda context: _build_arn(context, f"/apis/{context.id}"))
 
 API = ParentType(
     name="AWS::ApiGatewayV2::Api",
@@ -111,7 +111,7 @@ def _check_not_auto_deployed(update: ResourceUpdate) -> None:
 
 _STAGE_ID_PARAMS: Final = {"ApiId": API_ID, "StageName": "{id}"}
 _STAGE_TAGS = _build_tag_write(
-    lambda reading: _build_arn(reading, f"/apis/{reading.fill(API_ID)}/stages/{reading.id}")
+    lambda context: _build_arn(context, f"/apis/{context.fill(API_ID)}/stages/{context.id}")
 )
 _DELETE_ACCESS_LOGS = Write("DeleteAccessLogSettings", _STAGE_ID_PARAMS)
 _RESET_ROUTE_SETTINGS = CustomWrite(_reset_routes, ("DeleteRouteSettings",))

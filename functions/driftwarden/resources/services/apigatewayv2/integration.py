@@ -15,17 +15,17 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as
 _WITH_URI: Final = frozenset({"AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"})
 
 
-def _read_integration_uri(reading: ResourceRead) -> Any:
-    if reading.get("main.IntegrationType") not in _WITH_URI:
+def _read_integration_uri(context: ResourceRead) -> Any:
+    if context.get("main.IntegrationType") not in _WITH_URI:
         return ABSENT
-    return reading.get("main.IntegrationUri", "")
+    return context.get("main.IntegrationUri", "")
 
 
-def _read_response_parameters(reading: ResourceRead) -> Any:
-    response = reading.get("main.ResponseParameters")
+def _read_response_parameters(context: ResourceRead) -> Any:
+    response = context.get("main.ResponseParameters")
     if response is ABSENT:
         return ABSENT
-    declared = reading.get("props.ResponseParameters", {})
+    declared = context.get("props.ResponseParameters", {})
     return {status: _convert_mappings(flat, declared.get(status)) for status, flat in response.items()}
 
 
@@ -55,10 +55,10 @@ def _match_declared_type(response: str, declared: Any) -> Any:
     )
 
 
-def _build_id_params(reading: ResourceRead) -> Any:
+def _build_id_params(context: ResourceRead) -> Any:
     """Identify the integration. Updates of a service integration must include its subtype."""
-    integration = {"ApiId": reading.fill(API_ID), "IntegrationId": reading.id}
-    subtype = reading.get("main.IntegrationSubtype")
+    integration = {"ApiId": context.fill(API_ID), "IntegrationId": context.id}
+    subtype = context.get("main.IntegrationSubtype")
     return integration if subtype is ABSENT else {**integration, "IntegrationSubtype": subtype}
 
 

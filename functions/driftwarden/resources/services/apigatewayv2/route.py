@@ -22,9 +22,9 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes
 def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
     """Build a reader that ignores the stale authorizer fields of a route without authorization."""
 
-    def read(reading: ResourceRead) -> Any:
-        kind = reading.get("main.AuthorizationType", "NONE")
-        return ABSENT if kind == "NONE" else reading.get(f"main.{field}", default)
+    def read(context: ResourceRead) -> Any:
+        kind = context.get("main.AuthorizationType", "NONE")
+        return ABSENT if kind == "NONE" else context.get(f"main.{field}", default)
 
     return read
 

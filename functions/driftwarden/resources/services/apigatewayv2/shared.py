@@ -20,9 +20,9 @@ def read_only_if(
     AWS also returns some fields for API and authorizer types that do not support them.
     """
 
-    def read(reading: ResourceRead) -> Any:
-        applies = reading.get(f"main.{discriminator}") == value
-        return reading.get(f"main.{field}", default) if applies else ABSENT
+    def read(context: ResourceRead) -> Any:
+        applies = context.get(f"main.{discriminator}") == value
+        return context.get(f"main.{field}", default) if applies else ABSENT
 
     return read
 

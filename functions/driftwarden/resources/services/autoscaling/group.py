@@ -129,14 +129,14 @@ def _find_changed_propagation(live_tags: Any, declared: Any) -> dict[str, bool]:
     return {key: on for key, on in _get_propagation(live_tags).items() if desired.get(key, on) != on}
 
 
-def _read_tags(reading: ResourceRead) -> Any:
+def _read_tags(context: ResourceRead) -> Any:
     """Read tags. cdkd does not capture PropagateAtLaunch, so with a capture add it only where declared."""
-    live_tags = reading.get("main.Tags")
+    live_tags = context.get("main.Tags")
     if live_tags is ABSENT:
         return ABSENT
-    if reading.record.observed is None:
+    if context.record.observed is None:
         return map_items(pick("Key", "Value", "PropagateAtLaunch"))(live_tags)
-    live, declared = _get_propagation(live_tags), _get_propagation(reading.get("props.Tags", []))
+    live, declared = _get_propagation(live_tags), _get_propagation(context.get("props.Tags", []))
     propagation = {key: {"PropagateAtLaunch": live[key]} for key in live.keys() & declared.keys()}
     return [{**tag, **propagation.get(tag["Key"], {})} for tag in tag_list(live_tags)]
 

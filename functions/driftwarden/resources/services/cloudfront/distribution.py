@@ -340,8 +340,8 @@ ORIGIN_ACCESS_CONTROL = ResourceType(
     calls=(Call("GetOriginAccessControl", {"Id": "{id}"}, result_path="OriginAccessControl"),),
     properties={
         "OriginAccessControlConfig": Prop(
-            read=lambda reading: {
-                name: reading.get(f"main.OriginAccessControlConfig.{name}", "") for name in _ACCESS_CONTROL
+            read=lambda context: {
+                name: context.get(f"main.OriginAccessControlConfig.{name}", "") for name in _ACCESS_CONTROL
             },
             write=_CONTROL,
             serialize=as_is,

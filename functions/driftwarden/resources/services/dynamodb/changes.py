@@ -142,7 +142,7 @@ def update_contributor_insights(
     )
 
     def has_finished() -> bool:
-        response = update.reading.call("DescribeContributorInsights", table, region=region)
+        response = update.read_context.call("DescribeContributorInsights", table, region=region)
         return response.get("ContributorInsightsStatus") not in _PENDING_INSIGHTS_STATUSES
 
     update.poll(has_finished)

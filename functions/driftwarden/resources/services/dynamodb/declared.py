@@ -94,10 +94,10 @@ def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
     return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}
 
 
-def complete_replica(reading: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
+def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
     """Add a replica's other declared settings, reading them from the replica's region."""
     region = replica["Region"]
-    declared = index_by("Region", reading.properties.get("Replicas")).get(region, {})
+    declared = index_by("Region", context.properties.get("Replicas")).get(region, {})
     replica = _drop_undeclared_fields(replica, declared)
     missing = declared.keys() - replica.keys()
     indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
@@ -107,18 +107,18 @@ def complete_replica(reading: ResourceRead, table: Table, replica: Mapping[str, 
         & {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
     ):
         return dict(replica)
-    regional_table = table if region == reading.region else _describe_table(reading, region)
+    regional_table = table if region == context.region else _describe_table(context, region)
     result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in missing}
     result |= extract_read_capacity(regional_table, regional_table, missing)
     if "ResourcePolicy" in missing:
-        result["ResourcePolicy"] = read_resource_policy(reading, regional_table.get("TableArn", ""), region)
+        result["ResourcePolicy"] = read_resource_policy(context, regional_table.get("TableArn", ""), region)
     if "ReplicaStreamSpecification" in missing:
         stream = declared["ReplicaStreamSpecification"]
-        result["ReplicaStreamSpecification"] = read_stream_settings(reading, regional_table, stream, region)
+        result["ReplicaStreamSpecification"] = read_stream_settings(context, regional_table, stream, region)
     if indexes:
         already_read = index_by("IndexName", replica.get("GlobalSecondaryIndexes"))
         result["GlobalSecondaryIndexes"] = (
-            _read_replica_indexes(reading, regional_table, region, indexes, already_read) or ABSENT
+            _read_replica_indexes(context, regional_table, region, indexes, already_read) or ABSENT
         )
     return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
 
@@ -132,9 +132,9 @@ def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, A
     return {**replica, **settings}
 
 
-def _describe_table(reading: ResourceRead, region: str) -> Table:
-    response = reading.call(
-        "DescribeTable", {"TableName": reading.id}, not_configured_codes=NOT_FOUND_CODES, region=region
+def _describe_table(context: ResourceRead, region: str) -> Table:
+    response = context.call(
+        "DescribeTable", {"TableName": context.id}, not_configured_codes=NOT_FOUND_CODES, region=region
     )
     if response is ABSENT:
         raise InconsistentNotFoundError("dynamodb:DescribeTable", NOT_FOUND_CODES[0])
@@ -143,30 +143,30 @@ def _describe_table(reading: ResourceRead, region: str) -> Table:
 
 
 def read_stream_settings(
-    reading: ResourceRead, table: Table, declared: Collection[str], region: str
+    context: ResourceRead, table: Table, declared: Collection[str], region: str
 ) -> dict[str, Any]:
     """Read the resource policy and tags of a table's stream, if declared."""
     arn = table.get("LatestStreamArn", "")
-    return {name: read(reading, arn, region) for name, read in _STREAM_READERS.items() if name in declared}
+    return {name: read(context, arn, region) for name, read in _STREAM_READERS.items() if name in declared}
 
 
-def read_resource_policy(reading: ResourceRead, arn: str, region: str) -> Any:
+def read_resource_policy(context: ResourceRead, arn: str, region: str) -> Any:
     """Read a table's or stream's policy with GetResourcePolicy. Return None if it has none."""
     if not arn:
         return None
     absent = (*NOT_FOUND_CODES, "PolicyNotFoundException")
-    response = reading.call(
+    response = context.call(
         "GetResourcePolicy", {"ResourceArn": arn}, not_configured_codes=absent, region=region
     )
     text = get_path(response, "Policy")
     return None if text is ABSENT else convert_resource_policy(text)
 
 
-def _read_stream_tags(reading: ResourceRead, arn: str, region: str) -> Any:
+def _read_stream_tags(context: ResourceRead, arn: str, region: str) -> Any:
     if not arn:
         return None
     request = {"ResourceArn": arn}
-    tags = reading.call(
+    tags = context.call(
         "ListTagsOfResource",
         request,
         not_configured_codes=NOT_FOUND_CODES,
@@ -179,10 +179,10 @@ def _read_stream_tags(reading: ResourceRead, arn: str, region: str) -> Any:
 _STREAM_READERS: Final = {"ResourcePolicy": read_resource_policy, "Tags": _read_stream_tags}
 
 
-def read_index_insights(reading: ResourceRead, index: str, region: str) -> dict[str, Any]:
+def read_index_insights(context: ResourceRead, index: str, region: str) -> dict[str, Any]:
     """Read an index's ContributorInsightsSpecification with DescribeContributorInsights."""
-    request = {"TableName": reading.id, "IndexName": index}
-    response = reading.call(
+    request = {"TableName": context.id, "IndexName": index}
+    response = context.call(
         "DescribeContributorInsights", request, not_configured_codes=NOT_FOUND_CODES, region=region
     )
     result = ABSENT if response is ABSENT else convert_insights(response)
@@ -190,14 +190,14 @@ def read_index_insights(reading: ResourceRead, index: str, region: str) -> dict[
 
 
 def _read_replica_indexes(
-    reading: ResourceRead,
+    context: ResourceRead,
     regional_table: Table,
     region: str,
     declared: Mapping[str, Mapping[str, Any]],
     already_read: Mapping[str, Mapping[str, Any]],
 ) -> list[dict[str, Any]]:
     """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
-    captured = reading.record.observed is not None
+    captured = context.record.observed is not None
     live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
     completed = []
     for name in (
@@ -207,11 +207,11 @@ def _read_replica_indexes(
         # Read capacity in the stack's region has already been read.
         extra = (
             extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
-            if region != reading.region
+            if region != context.region
             else {}
         )
         if INSIGHTS in missing:
-            extra |= read_index_insights(reading, name, region)
+            extra |= read_index_insights(context, name, region)
         if extra or name in already_read or not captured:
             completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
     return completed

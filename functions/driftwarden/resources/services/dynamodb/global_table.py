@@ -46,41 +46,41 @@ _NO_SCALING = ("ObjectNotFoundException",)
 _pick_target_tracking = pick("DisableScaleIn", "ScaleInCooldown", "ScaleOutCooldown", "TargetValue")
 
 
-def _read(reading: ResourceRead) -> Mapping[str, Any]:
+def _read(context: ResourceRead) -> Mapping[str, Any]:
     """Read the table and each replica in its own region.
 
     This needs a custom reader because CloudFormation splits DynamoDB and Application Auto Scaling settings
     across the table, its indexes and its replicas.
     """
-    table = get_path(reading.call("DescribeTable", {"TableName": reading.id}), "Table")
+    table = get_path(context.call("DescribeTable", {"TableName": context.id}), "Table")
     if table is ABSENT:
         raise EmptyResponseError("dynamodb:DescribeTable", "Table")
     if is_deleted_status(table.get("TableStatus")):
         raise ResourceDeletedError
     provisioned = get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED"
-    replicas = _read_replicas(reading, table, provisioned)
+    replicas = _read_replicas(context, table, provisioned)
     properties = {
         **pick("TableName", "KeySchema", "AttributeDefinitions")(table),
         # Templates declare it per replica.
-        **(pick("DeletionProtectionEnabled")(table) if reading.record.observed is not None else {}),
+        **(pick("DeletionProtectionEnabled")(table) if context.record.observed is not None else {}),
         "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
         "BillingMode": get_path(table, "BillingModeSummary.BillingMode"),
         "TableClass": get_path(table, "TableClassSummary.TableClass"),
         "StreamSpecification": convert_stream(table.get("StreamSpecification", {})),
         "SSESpecification": _convert_encryption(table),
         "TimeToLiveSpecification": _read_setting(
-            reading, "DescribeTimeToLive", "TimeToLiveDescription", convert_ttl, reading.region
+            context, "DescribeTimeToLive", "TimeToLiveDescription", convert_ttl, context.region
         ),
         "WriteOnDemandThroughputSettings": pick("MaxWriteRequestUnits")(table.get("OnDemandThroughput", {})),
-        "WriteProvisionedThroughputSettings": _read_capacity(reading, table, "Write") if provisioned else {},
+        "WriteProvisionedThroughputSettings": _read_capacity(context, table, "Write") if provisioned else {},
         "GlobalSecondaryIndexes": [
-            _read_index(reading, table, index, provisioned)
+            _read_index(context, table, index, provisioned)
             for index in table.get("GlobalSecondaryIndexes", ())
         ]
         or ABSENT,
         "Replicas": replicas,
     }
-    return _drop_absent(properties) | extract_table_settings(table, reading.properties)
+    return _drop_absent(properties) | extract_table_settings(table, context.properties)
 
 
 def _drop_absent(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -94,23 +94,23 @@ def _convert_encryption(table: Mapping[str, Any]) -> Any:
 
 
 def _read_index(
-    reading: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any], provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any], provisioned: bool
 ) -> dict[str, Any]:
-    declared = index_by("IndexName", reading.properties.get("GlobalSecondaryIndexes"))
+    declared = index_by("IndexName", context.properties.get("GlobalSecondaryIndexes"))
     return {
         **extract_read_capacity(table, index, declared.get(index.get("IndexName", ""), {})),
         **key_and_projection(index),
         **_wrap_non_empty("WarmThroughput", warm_throughput(index.get("WarmThroughput", {}))),
-        **_read_throughput(reading, index, "Write", provisioned),
+        **_read_throughput(context, index, "Write", provisioned),
     }
 
 
 def _read_throughput(
-    reading: ResourceRead, index: Mapping[str, Any], direction: str, provisioned: bool
+    context: ResourceRead, index: Mapping[str, Any], direction: str, provisioned: bool
 ) -> dict[str, Any]:
     """Read an index's "Read" or "Write" capacity for the current billing mode."""
     if provisioned:
-        capacity = _read_capacity(reading, index, direction)
+        capacity = _read_capacity(context, index, direction)
         return _wrap_non_empty(f"{direction}ProvisionedThroughputSettings", capacity)
     units = pick(f"Max{direction}RequestUnits")(index.get("OnDemandThroughput", {}))
     return _wrap_non_empty(f"{direction}OnDemandThroughputSettings", units)
@@ -121,22 +121,22 @@ def _wrap_non_empty(name: str, value: Any) -> dict[str, Any]:
 
 
 def _read_capacity(
-    reading: ResourceRead, table_or_index: Mapping[str, Any], direction: str
+    context: ResourceRead, table_or_index: Mapping[str, Any], direction: str
 ) -> dict[str, Any]:
     """Read auto scaling settings, or the current provisioned units if there are none."""
     units: dict[str, Any] = pick(f"{direction}CapacityUnits")(table_or_index.get("ProvisionedThroughput", {}))
     return (
-        _read_auto_scaling(reading, direction, table_or_index.get("IndexName", ""), reading.region) or units
+        _read_auto_scaling(context, direction, table_or_index.get("IndexName", ""), context.region) or units
     )
 
 
-def _read_auto_scaling(reading: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
-    resource = f"table/{reading.id}/index/{index}" if index else f"table/{reading.id}"
+def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
+    resource = f"table/{context.id}/index/{index}" if index else f"table/{context.id}"
     dimension = {
         "ServiceNamespace": "dynamodb",
         "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{direction}CapacityUnits",
     }
-    targets = reading.call(
+    targets = context.call(
         "DescribeScalableTargets",
         {**dimension, "ResourceIds": [resource]},
         not_configured_codes=_NO_SCALING,
@@ -145,7 +145,7 @@ def _read_auto_scaling(reading: ResourceRead, direction: str, index: str, region
     limits = pick("MinCapacity", "MaxCapacity")(_get_or_empty(targets, "ScalableTargets.0"))
     if "MinCapacity" not in limits or "MaxCapacity" not in limits:
         return {}
-    policies = reading.call(
+    policies = context.call(
         "DescribeScalingPolicies",
         {**dimension, "ResourceId": resource},
         not_configured_codes=_NO_SCALING,
@@ -171,17 +171,17 @@ def _find_target_tracking(policies: Any) -> Mapping[str, Any]:
 
 
 def _read_replicas(
-    reading: ResourceRead, table: Mapping[str, Any], provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], provisioned: bool
 ) -> list[dict[str, Any]]:
     """Read all replicas. Add the local one if AWS omits it, unless a capture would omit it too."""
     responses = list(table.get("Replicas") or ())
-    include_local = not responses or reading.record.observed is None
-    if include_local and all(response.get("RegionName") != reading.region for response in responses):
-        responses.append({"RegionName": reading.region})
-    replicas = [_read_replica(reading, table, r, provisioned) for r in responses if r.get("RegionName")]
-    local = next((r for r in replicas if r["Region"] == reading.region), {})
-    local.update(_read_local_capacity(reading, table, provisioned))
-    return [complete_replica(reading, table, replica) for replica in replicas]
+    include_local = not responses or context.record.observed is None
+    if include_local and all(response.get("RegionName") != context.region for response in responses):
+        responses.append({"RegionName": context.region})
+    replicas = [_read_replica(context, table, r, provisioned) for r in responses if r.get("RegionName")]
+    local = next((r for r in replicas if r["Region"] == context.region), {})
+    local.update(_read_local_capacity(context, table, provisioned))
+    return [complete_replica(context, table, replica) for replica in replicas]
 
 
 def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[str, Any]]) -> list[Any]:
@@ -197,12 +197,12 @@ def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[st
 
 
 def _read_local_capacity(
-    reading: ResourceRead, table: Mapping[str, Any], provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], provisioned: bool
 ) -> dict[str, Any]:
     """Read the capacity settings that DescribeTable returns only for the stack's region."""
     indexes = []
     for index in table.get("GlobalSecondaryIndexes", ()):
-        if result := _read_throughput(reading, index, "Read", provisioned):
+        if result := _read_throughput(context, index, "Read", provisioned):
             indexes.append({**pick("IndexName")(index), **result})
     units = pick("MaxReadRequestUnits")(table.get("OnDemandThroughput", {}))
     return {
@@ -212,7 +212,7 @@ def _read_local_capacity(
 
 
 def _read_replica(
-    reading: ResourceRead, table: Mapping[str, Any], response: Mapping[str, Any], provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], response: Mapping[str, Any], provisioned: bool
 ) -> dict[str, Any]:
     region = response["RegionName"]
     backups = "ContinuousBackupsDescription.PointInTimeRecoveryDescription"
@@ -220,43 +220,43 @@ def _read_replica(
         "Region": region,
         "KMSMasterKeyId": response.get("KMSMasterKeyId", ABSENT),
         "ContributorInsightsSpecification": _read_setting(
-            reading, "DescribeContributorInsights", "", convert_insights, region
+            context, "DescribeContributorInsights", "", convert_insights, region
         ),
         "PointInTimeRecoverySpecification": _read_setting(
-            reading, "DescribeContinuousBackups", backups, convert_recovery, region
+            context, "DescribeContinuousBackups", backups, convert_recovery, region
         ),
         "KinesisStreamSpecification": _read_setting(
-            reading,
+            context,
             "DescribeKinesisStreamingDestination",
             "KinesisDataStreamDestinations",
             convert_kinesis_destinations,
             region,
         ),
-        "Tags": _read_tags(reading, table, region),
+        "Tags": _read_tags(context, table, region),
     }
-    scaling = _read_auto_scaling(reading, "Read", "", region) if provisioned else {}
+    scaling = _read_auto_scaling(context, "Read", "", region) if provisioned else {}
     return {**_drop_absent(replica), **_wrap_non_empty("ReadProvisionedThroughputSettings", scaling)}
 
 
 def _read_setting(
-    reading: ResourceRead, operation: str, path: str, convert: Callable[[Any], Any], region: str
+    context: ResourceRead, operation: str, path: str, convert: Callable[[Any], Any], region: str
 ) -> Any:
-    response = reading.call(
-        operation, {"TableName": reading.id}, not_configured_codes=NOT_CONFIGURED, region=region
+    response = context.call(
+        operation, {"TableName": context.id}, not_configured_codes=NOT_CONFIGURED, region=region
     )
     result = get_path(response, path)
     return ABSENT if result is ABSENT else convert(result)
 
 
-def _read_tags(reading: ResourceRead, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
+def _read_tags(context: ResourceRead, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
     """Read a replica's tags. Not-found errors are tolerated only outside the stack's region."""
     arn = build_replica_arn(table, region)
     if not arn:
         return []
-    tags = reading.call(
+    tags = context.call(
         "ListTagsOfResource",
         {"ResourceArn": arn},
-        not_configured_codes=() if region == reading.region else NOT_CONFIGURED,
+        not_configured_codes=() if region == context.region else NOT_CONFIGURED,
         paginate_path="Tags",
         region=region,
     )

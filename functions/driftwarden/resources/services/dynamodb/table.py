@@ -64,41 +64,41 @@ def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
     return value is not None
 
 
-def _read_global_indexes(reading: ResourceRead) -> Any:
+def _read_global_indexes(context: ResourceRead) -> Any:
     declared = {
-        index.get("IndexName"): index for index in reading.properties.get("GlobalSecondaryIndexes") or ()
+        index.get("IndexName"): index for index in context.properties.get("GlobalSecondaryIndexes") or ()
     }
     indexes = [
-        _read_global_index(reading, index, declared.get(index.get("IndexName"), {}))
-        for index in reading.get("main.GlobalSecondaryIndexes", [])
+        _read_global_index(context, index, declared.get(index.get("IndexName"), {}))
+        for index in context.get("main.GlobalSecondaryIndexes", [])
     ]
     return indexes or ABSENT
 
 
 def _read_global_index(
-    reading: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
+    context: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
 ) -> dict[str, Any]:
     index: dict[str, Any] = key_and_projection(response)
     for name, units in _THROUGHPUTS.items():
-        if response.get(name) and (not reading.properties or _declares_throughput(declared, name)):
+        if response.get(name) and (not context.properties or _declares_throughput(declared, name)):
             index[name] = units(response[name])
     requested = INSIGHTS in declared
-    return index | (read_index_insights(reading, response["IndexName"], reading.region) if requested else {})
+    return index | (read_index_insights(context, response["IndexName"], context.region) if requested else {})
 
 
-def _read_stream(reading: ResourceRead) -> Any:
+def _read_stream(context: ResourceRead) -> Any:
     """Read the stream, including the policy and tags that cdkd does not capture."""
-    live = convert_stream(reading.get("main.StreamSpecification", {}))
+    live = convert_stream(context.get("main.StreamSpecification", {}))
     if live is ABSENT:
         return live
-    declared = reading.get("props.StreamSpecification", {})
-    return {**live, **read_stream_settings(reading, reading.get("main"), declared, reading.region)}
+    declared = context.get("props.StreamSpecification", {})
+    return {**live, **read_stream_settings(context, context.get("main"), declared, context.region)}
 
 
-def _read_warm_throughput(reading: ResourceRead) -> Any:
-    if reading.properties and not _declares_throughput(reading.properties, "WarmThroughput"):
+def _read_warm_throughput(context: ResourceRead) -> Any:
+    if context.properties and not _declares_throughput(context.properties, "WarmThroughput"):
         return ABSENT
-    response = reading.get("main.WarmThroughput")
+    response = context.get("main.WarmThroughput")
     return ABSENT if response is ABSENT else warm_throughput(response)
 
 

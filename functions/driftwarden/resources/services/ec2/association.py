@@ -15,11 +15,11 @@ def build_association_finder(
 ) -> Callable[[Any, ResourceRead], Any]:
     """Build a `result_path` function that finds the association whose `id_field` is the physical id."""
 
-    def read(response: Any, reading: ResourceRead) -> Any:
+    def read(response: Any, context: ResourceRead) -> Any:
         parents = response.get(parents_field)
         if parents is None:
             raise EmptyResponseError(f"ec2:{operation}", parents_field)
         associations = (a for parent in parents for a in parent.get("Associations") or ())
-        return next((a for a in associations if a.get(id_field) == reading.id), ABSENT)
+        return next((a for a in associations if a.get(id_field) == context.id), ABSENT)
 
     return read

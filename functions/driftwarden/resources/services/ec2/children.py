@@ -49,7 +49,7 @@ def _links_to_vpc(item: Child, vpc_id: str) -> bool:
     return any(link.get("VpcId") == vpc_id and link.get("State") not in _ENDED_STATES for link in links)
 
 
-def _vpc_collection(name: str, *calls: Call, identity: str, **settings: Any) -> ChildCollection:
+def _build_vpc_collection(name: str, *calls: Call, identity: str, **settings: Any) -> ChildCollection:
     """Declare the active resources that `calls` return and that are in or attached to the VPC."""
 
     def list_children(read: ChildRead) -> Iterable[Child]:
@@ -72,7 +72,7 @@ def _is_service_endpoint(endpoint: Child, read: ChildRead) -> bool:
 
 
 VPC_CHILDREN = (
-    _vpc_collection(
+    _build_vpc_collection(
         "Subnets",
         _describe("Subnets", "vpc-id"),
         identity="SubnetId",
@@ -81,7 +81,7 @@ VPC_CHILDREN = (
         effect="An added subnet uses the VPC's address space",
         removal="a subnet can run workloads",
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "InternetGateways",
         _describe("InternetGateways", "attachment.vpc-id"),
         identity="InternetGatewayId",
@@ -97,7 +97,7 @@ VPC_CHILDREN = (
             "traffic through the gateway stops",
         ),
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "EgressOnlyInternetGateways",
         # This operation has no filter for the VPC.
         list_call("DescribeEgressOnlyInternetGateways", {}, "EgressOnlyInternetGateways"),
@@ -115,7 +115,7 @@ VPC_CHILDREN = (
             "traffic through the gateway stops",
         ),
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "NatGateways",
         _describe("NatGateways", "vpc-id", "Filter"),
         identity="NatGatewayId",
@@ -125,7 +125,7 @@ VPC_CHILDREN = (
         effect="An added NAT gateway can send traffic out of the VPC",
         removal="a NAT gateway holds the connections of running workloads",
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "VpnGateways",
         replace(_describe("VpnGateways", "attachment.vpc-id"), paginate=False),
         identity="VpnGatewayId",
@@ -139,7 +139,7 @@ VPC_CHILDREN = (
             "traffic through the gateway stops",
         ),
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "PeeringConnections",
         _describe("VpcPeeringConnections", "requester-vpc-info.vpc-id"),
         _describe("VpcPeeringConnections", "accepter-vpc-info.vpc-id"),
@@ -155,7 +155,7 @@ VPC_CHILDREN = (
             "traffic between the VPCs stops",
         ),
     ),
-    _vpc_collection(
+    _build_vpc_collection(
         "Endpoints",
         _describe("VpcEndpoints", "vpc-id"),
         identity="VpcEndpointId",

@@ -42,7 +42,7 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
             "DescribeInternetGateways",
             {"InternetGatewayIds": ["{id.0}"]},
             result_path="InternetGateways.0.Attachments",
-            match=lambda attachment, reading: attachment.get("VpcId") == reading.parts[1],
+            match=lambda attachment, context: attachment.get("VpcId") == context.parts[1],
         ),
     ),
     batches=(_INTERNET_GATEWAYS,),
@@ -59,26 +59,26 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
 
 def _build_secondary_reader(field: str) -> Callable[[ResourceRead], Any]:
 
-    def read(reading: ResourceRead) -> Any:
-        addresses = _list_secondary_addresses(reading)
+    def read(context: ResourceRead) -> Any:
+        addresses = _list_secondary_addresses(context)
         return [address[field] for address in addresses if address.get(field)] or ABSENT
 
     return read
 
 
-def _list_secondary_addresses(reading: ResourceRead) -> list[Mapping[str, Any]]:
-    if reading.get("main.AvailabilityMode", "zonal") == "regional":
+def _list_secondary_addresses(context: ResourceRead) -> list[Mapping[str, Any]]:
+    if context.get("main.AvailabilityMode", "zonal") == "regional":
         return []
-    addresses = reading.get("main.NatGatewayAddresses", [])
+    addresses = context.get("main.NatGatewayAddresses", [])
     return [a for number, a in enumerate(addresses) if not a.get("IsPrimary", number == 0)]
 
 
-def _read_zone_addresses(reading: ResourceRead) -> Any:
+def _read_zone_addresses(context: ResourceRead) -> Any:
     """Group the addresses of a regional NAT gateway by Availability Zone."""
-    if reading.get("main.AvailabilityMode", "zonal") != "regional":
+    if context.get("main.AvailabilityMode", "zonal") != "regional":
         return ABSENT
     zones: dict[tuple[Any, Any], list[str]] = {}
-    for address in reading.get("main.NatGatewayAddresses", []):
+    for address in context.get("main.NatGatewayAddresses", []):
         zone = address.get("AvailabilityZone"), address.get("AvailabilityZoneId")
         if address.get("AllocationId"):
             zones.setdefault(zone, []).append(address["AllocationId"])
@@ -114,7 +114,7 @@ NAT_GATEWAY = ResourceType(
         "PrivateIpAddress": Prop(response_path="NatGatewayAddresses.0.PrivateIp"),
         "SecondaryAllocationIds": Prop(read=_build_secondary_reader("AllocationId")),
         "SecondaryPrivateIpAddressCount": Prop(
-            read=lambda reading: len(_list_secondary_addresses(reading)) or ABSENT
+            read=lambda context: len(_list_secondary_addresses(context)) or ABSENT
         ),
         "SecondaryPrivateIpAddresses": Prop(
             read=_build_secondary_reader("PrivateIp"), kind=ComparisonKind.SET, evidence=TERRAFORM

@@ -16,16 +16,16 @@ _pick_volume_fields = pick(
 )
 
 
-def list_volume_ids(reading: ResourceRead) -> Any:
+def list_volume_ids(context: ResourceRead) -> Any:
     """Return the ids of the attached EBS volumes, or ABSENT if there are none."""
-    mappings = reading.get("main.BlockDeviceMappings", [])
+    mappings = context.get("main.BlockDeviceMappings", [])
     return [m["Ebs"]["VolumeId"] for m in mappings if get_path(m, "Ebs.VolumeId") is not ABSENT] or ABSENT
 
 
-def read_block_devices(reading: ResourceRead) -> list[dict[str, Any]]:
+def read_block_devices(context: ResourceRead) -> list[dict[str, Any]]:
     """Return the block device mappings, with size and encryption from DescribeVolumes."""
-    volumes = {v.get("VolumeId"): v for v in reading.get("volumes", [])}
-    return [_convert_block_device(m, volumes) for m in reading.get("main.BlockDeviceMappings", [])]
+    volumes = {v.get("VolumeId"): v for v in context.get("volumes", [])}
+    return [_convert_block_device(m, volumes) for m in context.get("main.BlockDeviceMappings", [])]
 
 
 def _convert_block_device(
@@ -61,10 +61,10 @@ _INTERFACE: Final = pick(
 _ATTACHMENT: Final = pick("DeleteOnTermination", "EnaSrdSpecification", DeviceIndex=("DeviceIndex", str))
 
 
-def read_network_interfaces(reading: ResourceRead) -> Any:
+def read_network_interfaces(context: ResourceRead) -> Any:
     """Return the attached interfaces, with the address counts that CloudFormation declares."""
-    interfaces = reading.get("main.NetworkInterfaces", [])
-    is_running = reading.get("main.State.Name", "") == "running"
+    interfaces = context.get("main.NetworkInterfaces", [])
+    is_running = context.get("main.State.Name", "") == "running"
     return [_convert_interface(interface, is_running) for interface in interfaces] or ABSENT
 
 
@@ -115,16 +115,16 @@ ASSOCIATIONS: Final = Call(
 ASSOCIATION: Final = Call("DescribeAssociation", service="ssm")
 
 
-def read_ssm_associations(reading: ResourceRead) -> Any:
+def read_ssm_associations(context: ResourceRead) -> Any:
     """Return the SSM documents associated with the instance, with their parameters."""
-    summaries = reading.get("associations")
+    summaries = context.get("associations")
     return (
-        ABSENT if summaries is ABSENT else [_read_ssm_association(summary, reading) for summary in summaries]
+        ABSENT if summaries is ABSENT else [_read_ssm_association(summary, context) for summary in summaries]
     )
 
 
-def _read_ssm_association(summary: Mapping[str, Any], reading: ResourceRead) -> dict[str, Any]:
-    response = reading.call("DescribeAssociation", {"AssociationId": summary["AssociationId"]})
+def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> dict[str, Any]:
+    response = context.call("DescribeAssociation", {"AssociationId": summary["AssociationId"]})
     described = response.get("AssociationDescription") or {}
     parameters = [{"Key": k, "Value": v} for k, v in sorted((described.get("Parameters") or {}).items())]
     return {"DocumentName": summary.get("Name")} | (

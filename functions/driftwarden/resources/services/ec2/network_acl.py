@@ -33,10 +33,10 @@ NETWORK_ACL = ParentType(
 )
 
 
-def _is_entry(entry: Mapping[str, Any], reading: ResourceRead) -> bool:
+def _is_entry(entry: Mapping[str, Any], context: ResourceRead) -> bool:
     """Match an entry against the physical id `acl|number|egress`."""
     egress = "true" if entry.get("Egress") else "false"
-    return [str(entry.get("RuleNumber")), egress] == [reading.parts[1], reading.parts[2].lower()]
+    return [str(entry.get("RuleNumber")), egress] == [context.parts[1], context.parts[2].lower()]
 
 
 NETWORK_ACL_ENTRY = ResourceType(

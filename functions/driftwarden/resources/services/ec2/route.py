@@ -52,17 +52,17 @@ ROUTE_TABLE = ParentType(
 )
 
 
-def _matches_route(route: Mapping[str, Any], reading: ResourceRead) -> bool:
-    return any(_matches_destination(route.get(name), reading) for name in _DESTINATIONS)
+def _matches_route(route: Mapping[str, Any], context: ResourceRead) -> bool:
+    return any(_matches_destination(route.get(name), context) for name in _DESTINATIONS)
 
 
-def _matches_destination(destination: str | None, reading: ResourceRead) -> bool:
-    return destination is not None and normalize_cidr(destination) == normalize_cidr(reading.parts[1])
+def _matches_destination(destination: str | None, context: ResourceRead) -> bool:
+    return destination is not None and normalize_cidr(destination) == normalize_cidr(context.parts[1])
 
 
 def _build_destination_reader(name: str) -> Callable[[ResourceRead], Any]:
-    return lambda reading: (
-        reading.parts[1] if _matches_destination(reading.get(f"main.{name}", None), reading) else ABSENT
+    return lambda context: (
+        context.parts[1] if _matches_destination(context.get(f"main.{name}", None), context) else ABSENT
     )
 
 

@@ -35,8 +35,8 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite,
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 
 
-def _get_resource_name(reading: ResourceRead) -> str:
-    return reading.parts[-1].rpartition("/")[2]
+def _get_resource_name(context: ResourceRead) -> str:
+    return context.parts[-1].rpartition("/")[2]
 
 
 def _build_extractor(operation: str, field: str, name: str) -> Callable[[Any, ResourceRead], Any]:
@@ -155,32 +155,32 @@ CLUSTER = ParentType(
 )
 
 
-def _get_cluster(reading: ResourceRead) -> str:
+def _get_cluster(context: ResourceRead) -> str:
     """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
-    if len(reading.parts) > 1:
-        return reading.parts[0]
-    resource = reading.id.rpartition(":")[2].split("/") if reading.id.startswith("arn:") else []
+    if len(context.parts) > 1:
+        return context.parts[0]
+    resource = context.id.rpartition(":")[2].split("/") if context.id.startswith("arn:") else []
     if len(resource) == len(("service", "cluster", "name")):
         return resource[1]
-    declared = reading.get("props.Cluster")
+    declared = context.get("props.Cluster")
     return declared if isinstance(declared, str) else "default"
 
 
-def _read_placement(reading: ResourceRead) -> Any:
+def _read_placement(context: ResourceRead) -> Any:
     """Read the placement strategy, which applies only to the EC2 and EXTERNAL launch types."""
-    strategy = reading.get("main.placementStrategy", [])
-    supports_placement = reading.get("main.launchType") in {"EC2", "EXTERNAL"}
+    strategy = context.get("main.placementStrategy", [])
+    supports_placement = context.get("main.launchType") in {"EC2", "EXTERNAL"}
     return capitalize_keys()(strategy) if strategy or supports_placement else ABSENT
 
 
-def _read_capacity_providers(reading: ResourceRead) -> Any:
-    strategy = reading.get("main.capacityProviderStrategy", [])
-    return capitalize_keys()(strategy) if strategy or not reading.get("main.launchType", "") else ABSENT
+def _read_capacity_providers(context: ResourceRead) -> Any:
+    strategy = context.get("main.capacityProviderStrategy", [])
+    return capitalize_keys()(strategy) if strategy or not context.get("main.launchType", "") else ABSENT
 
 
-def _read_lattice_configurations(reading: ResourceRead) -> Any:
+def _read_lattice_configurations(context: ResourceRead) -> Any:
     """Read from the PRIMARY deployment, because the service description lacks this field."""
-    deployments = reading.get("main.deployments", [])
+    deployments = context.get("main.deployments", [])
     current: Mapping[str, Any] = next((d for d in deployments if d.get("status") == "PRIMARY"), {})
     return capitalize_keys()(current.get("vpcLatticeConfigurations") or []) or ABSENT
 
@@ -260,7 +260,7 @@ SERVICE = ResourceType(
     calls=(
         Call(
             "DescribeServices",
-            {"cluster": _get_cluster, "services": [lambda reading: reading.parts[-1]], "include": ["TAGS"]},
+            {"cluster": _get_cluster, "services": [lambda context: context.parts[-1]], "include": ["TAGS"]},
             result_path=_build_extractor("DescribeServices", "services", "serviceName"),
         ),
     ),

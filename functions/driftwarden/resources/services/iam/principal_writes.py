@@ -46,7 +46,7 @@ def build_inline_policies_write(kind: str) -> CustomWrite:
 
     def run(update: ResourceUpdate) -> None:
         """Put and delete inline policies, skipping those owned by an AWS::IAM::Policy."""
-        sibling_owned = get_sibling_policy_names(update.reading, f"{kind}s")
+        sibling_owned = get_sibling_policy_names(update.read_context, f"{kind}s")
         changed, extra = (
             [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
             for policies in update.diff_entries("Policies", "PolicyName")

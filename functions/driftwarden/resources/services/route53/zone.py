@@ -279,7 +279,7 @@ _ROUTING: Final = (
 
 def _build_upsert_request(update: ResourceUpdate, _: Mapping[str, Any]) -> dict[str, Any]:
     """Build a full UPSERT. A different name or type would create a second record."""
-    identity = _resolve_identity(update.reading)
+    identity = _resolve_identity(update.read_context)
     record: dict[str, Any] = {"Name": identity.name, "Type": identity.kind}
     record |= {name: update.get_desired(name) for name in _ROUTING if not update.is_unset(name)}
     record |= {"Weight": int(record["Weight"])} if "Weight" in record else {}
