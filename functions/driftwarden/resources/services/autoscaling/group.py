@@ -232,8 +232,6 @@ _NOTIFICATIONS = ListWrite(
 _TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 
-_RESERVED: Final = "CapacityReservationSpecification.CapacityReservationTarget"
-
 AUTO_SCALING_GROUP = ParentType(
     name="AWS::AutoScaling::AutoScalingGroup",
     service="autoscaling",

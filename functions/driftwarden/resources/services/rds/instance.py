@@ -91,7 +91,7 @@ _PROPERTIES: Final = {
         write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
     ),
     "AutomaticBackupReplicationRegion": Prop(
-        lambda copies: next((copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT),
+        _get_backup_region,
         response_path="DBInstanceAutomatedBackupsReplications",
     ),
     "AutomaticBackupReplicationRetentionPeriod": Prop(
