@@ -31,7 +31,7 @@ class VoteCounter:
         if others and not any(_has_same_selection(vote, decision) for vote in others):
             raise UsageError(
                 f"An earlier approval of plan {decision.plan_id} ({others[0].execution}) chose "
-                "other changes. Approve the same, or reject the plan and request the revert again."
+                "other changes. Approve the same changes, or reject the plan and request the revert again."
             )
         self.environment.audit_store.put_vote(decision)
         # List again, so that the later of two concurrent votes sees both.

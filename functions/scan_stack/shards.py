@@ -46,7 +46,7 @@ class ShardPlan:
     clients: Clients
 
     def create_attributor(self, redactor: Redactor) -> Attributor:
-        """Create an attributor that rescans the few resources it needs to attribute."""
+        """Create the CloudTrail lookup of who made each change. It rescans resources on demand."""
 
         def scan_resources(logical_ids: Sequence[str]) -> StackReport:
             settings = replace(self.settings, only=ResourceSelector(paths=dict.fromkeys(logical_ids, ())))

@@ -24,42 +24,46 @@ READABLE_TYPES = tuple(
 )
 
 EXEMPT_FIELDS: Mapping[str, Mapping[str, str]] = {
-    "AWS::ApiGateway::Method": {"AuthorizerId": "only with the kinds of authorization that have one"},
-    "AWS::ApiGateway::Stage": {"MethodSettings": "by keys that hold a path and a method"},
+    "AWS::ApiGateway::Method": {
+        "AuthorizerId": "returned only for authorization types that use an authorizer"
+    },
+    "AWS::ApiGateway::Stage": {"MethodSettings": "response keys must encode a path and a method"},
     "AWS::AutoScaling::AutoScalingGroup": {
         "NotificationConfiguration.TopicARN": "one topic, where the schema allows a list as well",
         "NotificationConfigurations.*.TopicARN": "one topic, where the schema allows a list as well",
     },
     "AWS::CloudFront::Distribution": {
-        "DistributionConfig.CNAMEs": "the former way to declare Aliases",
-        "DistributionConfig.CustomOrigin": "the former way to declare Origins",
-        "DistributionConfig.S3Origin": "the former way to declare Origins",
+        "DistributionConfig.CNAMEs": "legacy form of Aliases",
+        "DistributionConfig.CustomOrigin": "legacy form of Origins",
+        "DistributionConfig.S3Origin": "legacy form of Origins",
     },
     "AWS::DynamoDB::GlobalTable": {
         "KeySchema": "a list, where the schema allows an object as well",
         "LocalSecondaryIndexes.*.KeySchema": "a list, where the schema allows an object as well",
-        "Replicas.*.Tags": "by the table's ARN, which generated responses lack",
+        "Replicas.*.Tags": "needs the table's ARN, which generated responses lack",
     },
     "AWS::DynamoDB::Table": {
         "KeySchema": "a list, where the schema allows an object as well",
         "LocalSecondaryIndexes.*.KeySchema": "a list, where the schema allows an object as well",
     },
-    "AWS::ECS::Service": {"VpcLatticeConfigurations": "of the deployment that is the primary one"},
-    "AWS::ElastiCache::CacheCluster": {"TransitEncryptionEnabled": "of the engines that can"},
-    "AWS::Lambda::LayerVersion": {"LayerName": "a part of its ARN"},
-    "AWS::Lambda::Url": {"Qualifier": "a part of its ARN"},
-    "AWS::Route53::RecordSet": {"ResourceRecords": "of records that are no aliases"},
+    "AWS::ECS::Service": {"VpcLatticeConfigurations": "read from the primary deployment"},
+    "AWS::ElastiCache::CacheCluster": {
+        "TransitEncryptionEnabled": "returned only for engines that support it"
+    },
+    "AWS::Lambda::LayerVersion": {"LayerName": "parsed from the ARN"},
+    "AWS::Lambda::Url": {"Qualifier": "parsed from the ARN"},
+    "AWS::Route53::RecordSet": {"ResourceRecords": "absent from alias records"},
     "AWS::S3::Bucket": {
-        f"NotificationConfiguration.{kind}Configurations.*.Event": "where there is one event alone"
+        f"NotificationConfiguration.{kind}Configurations.*.Event": "set only for a single event"
         for kind in ("Lambda", "Queue", "Topic")
     },
     "AWS::S3Express::DirectoryBucket": {
-        "DataRedundancy": "a part of the bucket's name",
-        "LocationName": "a part of the bucket's name",
+        "DataRedundancy": "parsed from the bucket name",
+        "LocationName": "parsed from the bucket name",
     },
-    "AWS::SNS::Topic": {"DeliveryStatusLogging": "by attributes that are named after protocols"},
-    "AWS::SNS::TopicPolicy": {"PolicyDocument": "of an attribute that is a document"},
-    "AWS::SQS::Queue": {"RedrivePolicy": "of an attribute that is a document"},
+    "AWS::SNS::Topic": {"DeliveryStatusLogging": "built from per-protocol attributes"},
+    "AWS::SNS::TopicPolicy": {"PolicyDocument": "parsed from a JSON attribute"},
+    "AWS::SQS::Queue": {"RedrivePolicy": "parsed from a JSON attribute"},
     "AWS::StepFunctions::StateMachine": {"DefinitionString": "compared with the whole Definition"},
 }
 """Fields that generated responses cannot reach, and how they are read. Service tests cover them."""

@@ -53,18 +53,18 @@ NESTED_TYPES = {
 """Types that a generated response does not contain, with reasons."""
 
 CONDITIONAL_CALLS = {
-    ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only where a replica declares a policy",
+    ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only if a replica declares a policy",
     ("AWS::DynamoDB::GlobalTable", "ListTagsOfResource"): "only with the table's ARN",
-    ("AWS::DynamoDB::GlobalTable", "DescribeScalableTargets"): "only where capacity is provisioned",
-    ("AWS::DynamoDB::GlobalTable", "DescribeScalingPolicies"): "only where capacity is provisioned",
-    ("AWS::EMR::Cluster", "ListInstanceFleets"): "only where the cluster has fleets instead of groups",
-    ("AWS::FSx::FileSystem", "DescribeVolumes"): "only where the template says how the root volume is",
-    ("AWS::IAM::Policy", "GetGroupPolicy"): "only where no role has the policy",
-    ("AWS::IAM::Policy", "GetUserPolicy"): "only where no role has the policy",
-    ("AWS::IAM::User", "ListUserTags"): "only where the user itself shows none",
+    ("AWS::DynamoDB::GlobalTable", "DescribeScalableTargets"): "only if capacity is provisioned",
+    ("AWS::DynamoDB::GlobalTable", "DescribeScalingPolicies"): "only if capacity is provisioned",
+    ("AWS::EMR::Cluster", "ListInstanceFleets"): "only if the cluster has fleets instead of groups",
+    ("AWS::FSx::FileSystem", "DescribeVolumes"): "only if the template configures the root volume",
+    ("AWS::IAM::Policy", "GetGroupPolicy"): "only if no role has the policy",
+    ("AWS::IAM::Policy", "GetUserPolicy"): "only if no role has the policy",
+    ("AWS::IAM::User", "ListUserTags"): "only if GetUser returns no tags",
     ("AWS::KMS::Key", "GetKeyRotationStatus"): "only for symmetric keys",
-    ("AWS::Route53::RecordSet", "ListHostedZonesByName"): "only where the zone is known by name",
-    ("AWS::S3::BucketPolicy", "GetCloudFrontOriginAccessIdentity"): "only for such principals",
+    ("AWS::Route53::RecordSet", "ListHostedZonesByName"): "only if the zone is known by name",
+    ("AWS::S3::BucketPolicy", "GetCloudFrontOriginAccessIdentity"): "only for origin access identities",
 }
 """Calls that generated responses do not trigger. Service tests cover them."""
 

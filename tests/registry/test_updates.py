@@ -9,21 +9,21 @@ import pytest
 from driftwarden.resources.registry import list_types
 
 NO_UPDATE: Final = {
-    "AWS::ApiGateway::Deployment": "a snapshot of an API: stages point at another one",
-    "AWS::ApiGateway::Resource": "all of it is create-only",
-    "AWS::BedrockAgentCore::Browser": "the service has no update of it",
-    "AWS::BedrockAgentCore::CodeInterpreter": "the service has no update of it",
-    "AWS::CloudFormation::WaitConditionHandle": "it is a URL",
+    "AWS::ApiGateway::Deployment": "an immutable snapshot of an API",
+    "AWS::ApiGateway::Resource": "all properties are create-only",
+    "AWS::BedrockAgentCore::Browser": "the service has no update operation",
+    "AWS::BedrockAgentCore::CodeInterpreter": "the service has no update operation",
+    "AWS::CloudFormation::WaitConditionHandle": "a presigned URL without properties",
     "AWS::EC2::NetworkAclEntry": "Cloud Control cannot read it, no requests declared",
-    "AWS::EC2::SubnetNetworkAclAssociation": "all of it is create-only",
-    "AWS::EC2::SubnetRouteTableAssociation": "all of it is create-only",
-    "AWS::EC2::VPCGatewayAttachment": "to change it is to detach the gateway: a replacement",
-    "AWS::Glue::SecurityConfiguration": "the service has no update of it",
+    "AWS::EC2::SubnetNetworkAclAssociation": "all properties are create-only",
+    "AWS::EC2::SubnetRouteTableAssociation": "all properties are create-only",
+    "AWS::EC2::VPCGatewayAttachment": "a change requires detaching the gateway",
+    "AWS::Glue::SecurityConfiguration": "the service has no update operation",
     "AWS::IAM::UserToGroupAddition": "no handler in Cloud Control, no requests declared",
-    "AWS::Kinesis::StreamConsumer": "the service has no update of it",
+    "AWS::Kinesis::StreamConsumer": "the service has no update operation",
     "AWS::Lambda::LayerVersion": "a version never changes",
-    "AWS::Lambda::Permission": "a statement is removed and added anew: a replacement",
-    "AWS::S3Tables::Namespace": "the service has no update of it",
+    "AWS::Lambda::Permission": "a change requires replacing the statement",
+    "AWS::S3Tables::Namespace": "the service has no update operation",
 }
 
 

@@ -25,6 +25,11 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
     """Return the template with its implied values, in the format and with the names of the capture.
 
     A finding then keeps its path when a deploy turns it from drift into a template mismatch.
+
+    Args:
+        record: The resource's state.
+        template: Template properties.
+        capture: Properties that cdkd read from AWS at deployment.
     """
     spec = get_declaration(record.resource_type)
     alternates = get_root_context(record.resource_type).rules.alternates
@@ -47,6 +52,12 @@ def find_contradictions(
 
     Only properties that cdkd captures count, because `compare` checks the others against the template anyway.
     An extra entry in a declared map, such as an environment variable, is a contradiction too.
+
+    Args:
+        record: The resource's state.
+        template: Template properties with dynamic references resolved.
+        actual: Captured or live properties.
+        context: The stack's account, region and other resources.
     """
     names = {name for name in template.keys() & record.baseline.keys() if template[name] != actual.get(name)}
     names.update(find_removed(record, actual))
@@ -77,6 +88,12 @@ def drop_uncaptured_fields(
     """Return the template without the nested fields whose absence from the capture proves nothing.
 
     These are fields that Driftwarden reads and cdkd does not, and fields newer than the bundled schema.
+
+    Args:
+        record: The resource's state.
+        template: Template properties.
+        capture: Properties that cdkd read from AWS at deployment.
+        live: Properties read from AWS.
     """
     root, kept = get_root_context(record.resource_type), dict(template)
     for name in template.keys() & capture.keys():
@@ -93,7 +110,13 @@ def drop_uncaptured_fields(
 
 
 def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
-    """Return the longest prefix of `path` at which the template's value can replace the captured one."""
+    """Return the longest prefix of `path` at which the template's value can replace the captured one.
+
+    Args:
+        path: Property path of a difference.
+        template: Template properties.
+        capture: Properties that cdkd read from AWS at deployment.
+    """
     for depth, step in enumerate(path):
         if not (isinstance(template, Mapping) and isinstance(capture, Mapping)):
             return path[:depth]

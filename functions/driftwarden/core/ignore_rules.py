@@ -18,7 +18,12 @@ PATH_SEGMENT = re.compile(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileRule:
-    """A rule from a file. `number` is 1-based within its kind; `line` is the line of its table header."""
+    """A rule in the ignore file, which selects findings by stack, resource and property path.
+
+    Attributes:
+        number: 1-based position among the file's rules of the same kind.
+        line: Line number of the rule's TOML table header.
+    """
 
     number: int
     line: int

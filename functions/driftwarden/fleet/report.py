@@ -192,7 +192,14 @@ def build_fleet_report(
     unreadable: Iterable[UnreadableSource] = (),
     unwatched: Iterable[UnwatchedItem] = (),
 ) -> FleetReport:
-    """Sort the rows by severity and compute the totals. All text must already be redacted."""
+    """Sort the rows by severity and compute the totals. All text must already be redacted.
+
+    Args:
+        rows: One row per stack. Destroyed stacks are listed separately and excluded from the totals.
+        now: Generation time, and the last day of the trend.
+        unreadable: State sources that could not be read.
+        unwatched: Items to list as not watched.
+    """
     rows = sorted(rows, key=_get_sort_key)
     stacks = [row for row in rows if not row.destroyed_at]
     days = [(now - timedelta(days=age)).date().isoformat() for age in reversed(range(TREND_DAYS))]

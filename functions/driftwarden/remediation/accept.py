@@ -41,9 +41,13 @@ from driftwarden.state.schema import read_document
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateEdit:
-    """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key.
+    """One live value that `--accept` records as expected.
 
-    Every edit is recorded as an acceptance. Only the "state" target can also change `state.json`.
+    Attributes:
+        path: Property path of the value.
+        redacted: The change with secrets masked; safe to print.
+        value: The live value, which may be secret. ABSENT removes the key.
+        target: The kind of baseline to update. Only "state" can also change `state.json`.
     """
 
     path: tuple[str, ...]

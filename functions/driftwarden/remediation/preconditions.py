@@ -105,7 +105,16 @@ def _is_one_request(write: AnyWrite) -> bool:
 
 
 def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
-    """Return the warnings that the plan shows for this update."""
+    """Return the warnings that the plan shows for this update.
+
+    Args:
+        record: The resource's state.
+        desired: The properties that the revert would write.
+        live: Properties read from AWS.
+
+    Returns:
+        One `path: text` string per side effect or possible replacement.
+    """
     warnings = _iter_applicable(select_reader(record), _get_warning, desired, live)
     declared = tuple(f"{path}: {text}" for path, text in warnings)
     conditional = [

@@ -67,7 +67,15 @@ def build_scan_report(
 def build_failure_report(
     ref: StackRef, error: BaseException, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
 ) -> ScanReport:
-    """Build the stored report for a failed scan: the redacted error, exit status 1 and no results."""
+    """Build the stored report for a failed scan: the redacted error, exit status 1 and no results.
+
+    Args:
+        ref: The stack whose scan failed.
+        error: The exception. Its class name and summary are stored.
+        scan: The scan's id, account and start time.
+        finished: When the scan ended.
+        redactor: Removes known secrets from the error message.
+    """
     return ScanReport.model_validate(
         {
             **_build_header(scan, ref, finished),

@@ -165,7 +165,15 @@ def scan_with_details(
 def scan_single_resource(
     state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
 ) -> StackReport:
-    """Return a redacted report on one resource, classified as in a full scan."""
+    """Return a redacted report on one resource, classified as in a full scan.
+
+    Args:
+        state: The resource's stack.
+        record: The resource to scan.
+        clients: Clients for the stack's account.
+        settings: Scan settings. Their resource selection is replaced.
+        redactor: Collects the secrets that the scan resolves.
+    """
     settings = replace(settings, only=ResourceSelector(paths={record.logical_id: ()}))
     (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor)
     return replace(report, warnings=())
@@ -264,7 +272,16 @@ def create_resource_scanner(
     settings: ScanSettings,
     scheduler: ReadScheduler | None = None,
 ) -> ResourceScanner:
-    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached."""
+    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached.
+
+    Args:
+        state: The stack to scan.
+        clients: Clients for the stack's account.
+        resolver: Resolves dynamic references in the baseline.
+        rate_limiter: Shared with other scans in the same account.
+        settings: Only `undeclared` and `strict` are used.
+        scheduler: Runs concurrent reads. Defaults to a new one.
+    """
     region = state.ref.region
     return ResourceScanner(
         state=state,

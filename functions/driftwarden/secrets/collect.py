@@ -60,7 +60,13 @@ def collect_recorded_credentials(record: ResourceState) -> list[str]:
 
 
 def register_live_secrets(live: Properties, record: ResourceState, baseline: ResolvedBaseline) -> None:
-    """Add the credentials and secret-path values in live properties to the baseline's redactor."""
+    """Add the credentials and secret-path values in live properties to the baseline's redactor.
+
+    Args:
+        live: Unmasked properties read from AWS.
+        record: The resource's state.
+        baseline: Supplies the secret paths. Its redactor is modified in place.
+    """
     credentials: list[str] = []
     _collect(live, credentials)
     credentials += _iter_type_specific_credentials(live, record)

@@ -166,7 +166,16 @@ def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str
 
 
 def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigin) -> StackState:
-    """Convert a decoded state document to a StackState."""
+    """Convert a decoded state document to a StackState.
+
+    Args:
+        document: The parsed `state.json`.
+        ref: The stack's name and region.
+        origin: The S3 object that the document was read from.
+
+    Returns:
+        The state. Resources that cannot be parsed are listed in `unreadable`.
+    """
     body = StackBody.model_validate(document)
     records, unreadable = _parse_resources(body.resources)
     return StackState(

@@ -25,7 +25,7 @@ def _etag(body: bytes) -> str:
 
 
 class MemoryAws:
-    """Answers botocore calls. The state and reports buckets share `objects`; their keys do not overlap.
+    """Handles botocore calls. The state and reports buckets share `objects`; their keys do not overlap.
 
     Attributes:
         live: The queue's visibility timeout, the group's open port and the function's code version.

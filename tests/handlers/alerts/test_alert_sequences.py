@@ -51,7 +51,7 @@ faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_F
 
 
 class AlertMachine(RuleBasedStateMachine):
-    """Compares what a subscriber was told with a model of each resource's expected value.
+    """Compares the published alerts with a model of each resource's expected value.
 
     Attributes:
         expected: The value at which each resource has no finding.

@@ -79,9 +79,9 @@ def test_approval_loses_race_with_rejection(gate: Any, monkeypatch: pytest.Monke
 
 def test_approvals_of_different_changes_do_not_add_up(quorum_gate: Any) -> None:
     quorum_gate.decide(quorum_gate.open, resources=["Orders"])
-    with pytest.raises(UsageError, match="chose other changes"):
+    with pytest.raises(UsageError, match="selected other changes"):
         quorum_gate.decide(quorum_gate.open, by="d-2", resources=["Returns"])
-    with pytest.raises(UsageError, match="chose other changes"):
+    with pytest.raises(UsageError, match="selected other changes"):
         quorum_gate.decide(quorum_gate.open, by="d-3")
     assert quorum_gate.decide(quorum_gate.open, by="d-4", resources=["Orders"])["missing"] == 0
 

@@ -179,7 +179,7 @@ ORDERED_CASES = {
         "AWS::CloudFront::Distribution",
         {"DistributionConfig": {"CacheBehaviors": [{"PathPattern": "/a/*"}, {"PathPattern": "/*"}]}},
     ),
-    "resolvers that are asked in turn": (
+    "resolvers queried in order": (
         "AWS::EC2::DHCPOptions",
         {"DomainNameServers": ["10.0.0.2", "10.0.0.3"]},
     ),

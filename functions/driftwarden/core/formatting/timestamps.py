@@ -16,5 +16,11 @@ def parse_timestamp(text: str) -> datetime:
 
 
 def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
-    """Return whether `interval` has passed. A `since` in the future is corrupt and counts as passed."""
+    """Return whether `interval` has passed. A `since` in the future is corrupt and counts as passed.
+
+    Args:
+        since: Start time, such as `2025-01-31T08:15:00Z`.
+        now: Current time in the same format.
+        interval: Minimum duration, inclusive.
+    """
     return not timedelta(0) <= parse_timestamp(now) - parse_timestamp(since) < interval

@@ -115,7 +115,7 @@ def _iter_gate_steps(document: ScanReport) -> Iterator[NextStep]:
         "To ask an approver for a revert", format_cli_command(document.scanner.deployment, *arguments)
     )
     yield NextStep(
-        "To ask without the CLI, start the `revert` state machine with",
+        "To request a revert without the CLI, start the `revert` state machine with",
         json.dumps({"stack": stack, "region": region, "reason": reason}),
     )
 

@@ -78,7 +78,13 @@ def get_alert_kind(document: ScanReport, context: AlertContext, status: int) -> 
 
 
 def build_alert_content(document: ScanReport, context: AlertContext, *, limit: int) -> dict[str, Any]:
-    """Build the alert payload with at most `limit` entries per list; `omitted` counts the rest."""
+    """Build the alert payload with at most `limit` entries per list; `omitted` counts the rest.
+
+    Args:
+        document: The redacted scan report.
+        context: The alertable changes, the stack's owner and the report's location.
+        limit: Maximum number of entries per list.
+    """
     lists, omitted = _build_finding_lists(document, limit)
     status = get_stack_exit_status(document, context)
     return {

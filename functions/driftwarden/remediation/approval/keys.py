@@ -59,7 +59,10 @@ def build_outcome_key(ref: StackRef, run: str) -> str:
 
 
 def build_request_name(execution: str) -> str:
-    """Return the outcome name for a request that started no run. It cannot collide with a run name."""
+    """Return `request-{execution}`, which names the outcome of a revert request that started no run.
+
+    It cannot collide with a name from `build_run_name`.
+    """
     return f"request-{execution}"
 
 

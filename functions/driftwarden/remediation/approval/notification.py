@@ -116,7 +116,15 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
 def build_waiting_notification(
     ref: StackRef, plan_id: str, number: int, execution: str, reason: str
 ) -> Alert:
-    """Build the notification that an approved revert is waiting for the stack lock."""
+    """Build the notification that an approved revert is waiting for the stack lock.
+
+    Args:
+        ref: The locked stack.
+        plan_id: Id of the approved plan.
+        number: The plan's run number.
+        execution: ARN of the Step Functions execution.
+        reason: Why the revert is waiting; truncated if long.
+    """
     payload = {
         "schemaVersion": SCHEMA_VERSION,
         "kind": WAITING_KIND,

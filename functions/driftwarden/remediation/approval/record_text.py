@@ -26,7 +26,7 @@ def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
 
 
 def render_plan_record(record: PlanRecord) -> Iterator[str]:
-    """Yield the record as terminal lines, with control characters escaped."""
+    """Yield a revert plan's audit record as terminal lines, with control characters escaped."""
     content = record.plan.plan
     yield f"Plan {record.plan.plan_id}"
     yield f"  for {_escape(content.stack)} in {content.region}, account {content.account},"

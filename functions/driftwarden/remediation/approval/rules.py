@@ -284,7 +284,13 @@ def _find_unresolved(selection: Iterable[SelectionEntry], planned: PathsByLogica
 def determine_run_status(
     decision: Decision, results: Sequence[ResourceResult], verification: Verification | None
 ) -> RunStatus:
-    """Return REVERTED if all approved resources were reverted and verified, else PARTIALLY_REVERTED."""
+    """Return REVERTED if all approved resources were reverted and verified, else PARTIALLY_REVERTED.
+
+    Args:
+        decision: The approval, which lists the logical ids to revert.
+        results: The revert result of each resource.
+        verification: The check after the revert. With None, no resource counts as verified.
+    """
     reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
     in_sync = {
         entry.logical_id

@@ -56,7 +56,17 @@ def build_session_policy(record: ResourceState, scope: ArnScope, extra_actions: 
 
 
 def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable[str] = ()) -> Grants:
-    """Map each IAM action that an update of the resource may need to its ARNs."""
+    """Map each IAM action that an update of the resource may need to its ARNs.
+
+    Args:
+        record: The resource's state.
+        scope: Values from which the ARNs are built.
+        extra_actions: Additional IAM actions to allow.
+
+    Returns:
+        Sorted ARNs by action. Indirect and extra actions get `*`, except that iam:PassRole is limited to the
+        roles that the resource names, where possible.
+    """
     name, extra = record.resource_type, {*extra_actions}
     dependent = list_dependent_actions(name)
     indirect = {action for action in dependent if is_read_action(action)} | extra

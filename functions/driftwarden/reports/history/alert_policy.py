@@ -1,4 +1,4 @@
-"""Alert policy: an alert is due while a finding differs from what subscribers were last told.
+"""Alert policy: an alert is due while a finding differs from its last alerted state.
 
 The policy looks at states, not at transitions, so an alert that is deferred or fails simply stays due. A
 sender saves `mark_sending` before it publishes and `mark_sent` afterwards. If it stops in between, the next
@@ -125,7 +125,13 @@ def find_alertable_changes(
 
 
 def track_deferral(history: FindingHistory, changes: AlertableChanges, *, is_partial: bool) -> FindingHistory:
-    """Return the history with the time at which the current deferral started."""
+    """Return the history with the time at which the current deferral started.
+
+    Args:
+        history: The stack's finding history after the scan.
+        changes: Includes the findings whose alerts wait for a deployment to end.
+        is_partial: Whether only some resources were scanned. Such a scan never ends a deferral.
+    """
     since = history.deferred_since
     if changes.deferred:
         since = since or history.updated_at
@@ -146,7 +152,17 @@ def mark_sending(history: FindingHistory, changes: AlertableChanges, sender: str
 
 
 def mark_sent(history: FindingHistory, changes: AlertableChanges, sender: str, now: str) -> FindingHistory:
-    """Record what a published alert said. `history` may have been updated since `changes` was computed."""
+    """Record an alert as published. `history` may have been updated since `changes` was computed.
+
+    Args:
+        history: The current finding history.
+        changes: The findings and notices in the alert.
+        sender: The id that was passed to `mark_sending`.
+        now: UTC timestamp of the alert.
+
+    Returns:
+        An updated copy, which the caller must save.
+    """
     sent = {finding.key: finding for finding in (*changes.listed, *changes.over)}
     return history.model_copy(
         update={
@@ -193,7 +209,7 @@ def _find_difference(finding: TrackedFinding) -> str:
 
 
 def _is_suppressed(finding: TrackedFinding) -> bool:
-    """Return whether subscribers were told that the finding is open at this severity and keeps changing."""
+    """Return whether the finding was alerted as open and flapping at this severity."""
     alerted = finding.alerted
     return (
         alerted is not None

@@ -85,7 +85,7 @@ def _parse_history(body: bytes, stack: StackId) -> FindingHistory | None:
         history = FindingHistory.model_validate_json(body)
     except ValidationError:
         return None
-    # A finding with a damaged id would never be reported again, and would look resolved.
+    # A finding with a corrupt id would never be reported again, and would look resolved.
     is_valid = (history.stack, history.region) == (stack.name, stack.region) and all(
         finding.key == compute_finding_key(stack, finding.logical_id, finding.path)
         for finding in history.findings

@@ -190,7 +190,7 @@ LOG_GROUP = ParentType(
         "BearerTokenAuthenticationEnabled": Prop(
             empty=False,
             write=_BEARER_TOKEN_AUTHENTICATION,
-            warn=RevertWarning("events can be sent with a bearer token", becomes(True)),
+            warn=RevertWarning("bearer token authentication is enabled for log ingestion", becomes(True)),
         ),
         "DataProtectionPolicy": Prop(
             non_empty(json_document),

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 
 class _Placeholder(Enum):
-    ALL = "the names of all resources that the request is about"
+    ALL = "all resource names in the batch"
 
 
 RESOURCE_NAMES: Final = _Placeholder.ALL

@@ -271,7 +271,7 @@ DISTRIBUTION = ResourceType(
             never_defaulted=True,
             warn="a different web ACL filters requests",
             refuse=RevertWarning(
-                "it would lose its web ACL, which a firewall policy may manage", becomes_empty
+                "the distribution would lose its web ACL, which Firewall Manager may manage", becomes_empty
             ),
             evidence=RECORDED,
         ),
