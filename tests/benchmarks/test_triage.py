@@ -20,7 +20,6 @@ from driftwarden.notifications.publisher import ReportPublisher
 from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.history import store as life_store
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots import SnapshotStore
@@ -34,16 +33,17 @@ TARGET_OVERHEAD: Final = "5 % at the most"
 ROUNDS: Final = 5
 PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("severity", driftwarden.scan.stack, "classify_report"),
-    ("memory", SnapshotStore, "compare"),
-    ("memory", SnapshotStore, "remember"),
-    ("life", life_store, "load"),
-    ("life", publisher, "advanced"),
-    ("life", publisher, "news"),
-    ("life", publisher, "_with_lives"),
-    ("life", ReportPublisher, "_remember"),
-    ("attribution", ReportPublisher, "_who"),
-    ("delivery", SinkDispatcher, "tell"),
-    ("page", publisher, "_page"),
+    ("snapshot", SnapshotStore, "compare"),
+    ("snapshot", SnapshotStore, "save"),
+    ("history", publisher, "load_history"),
+    ("history", publisher, "apply_scan"),
+    ("history", publisher, "find_alertable_changes"),
+    ("history", publisher, "update_history"),
+    ("history", publisher, "_add_history"),
+    ("history", ReportPublisher, "_record_deliveries"),
+    ("attribution", ReportPublisher, "_find_actors"),
+    ("delivery", SinkDispatcher, "dispatch"),
+    ("page", publisher, "_render_html"),
 )
 
 
