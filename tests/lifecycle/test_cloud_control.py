@@ -9,10 +9,17 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT
+from driftwarden.remediation.writes import apply_update
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema
-from tests.lifecycle.requests import Requests, capture_writes, make_client_error, make_resource_state
+from tests.lifecycle.requests import (
+    Requests,
+    capture_writes,
+    make_client_error,
+    make_resource_state,
+    stub_update,
+)
 
 SOURCE = make_resource_state("AWS::AppSync::DataSource", "a1b2|orders")
 SOURCE_ARN = "arn:aws:appsync:us-east-1:123456789012:apis/a1b2/datasources/orders"
@@ -113,11 +120,12 @@ def test_replaced_tag_list_keeps_aws_tags() -> None:
     "code", ["ResourceNotFoundException", "AccessDeniedException", "GeneralServiceException"]
 )
 def test_failed_read_writes_nothing(code: str) -> None:
-    requests: Requests = []
-    with pytest.raises(Exception, match=code):
-        requests = capture_writes(
-            SOURCE, build_responses(make_client_error(code, "GetResource")), {"Description": "orders"}
-        )
+    responses = build_responses(make_client_error(code, "GetResource"))
+    with (
+        stub_update(SOURCE, responses, {"Description": "orders"}) as (update, requests),
+        pytest.raises(Exception, match=code),
+    ):
+        apply_update(update)
     assert requests == []
 
 

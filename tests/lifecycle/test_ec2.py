@@ -131,9 +131,10 @@ def test_sends_only_tag_difference(network: Network, resource_type: str) -> None
 def test_removes_undeclared_tags(network: Network, resource_type: str) -> None:
     created = FACTORIES[resource_type](network)
     network.sandbox.record("Made", resource_type, created, {"Tags": []})
-    before = network.sandbox.read("Made")
-    if "Tags" in before:
-        network.sandbox.assert_round_trip("Made", lambda: network.tag(created, Owner="me"), expect=["Tags"])
+    calls = network.sandbox.assert_round_trip(
+        "Made", lambda: network.tag(created, Owner="me"), expect=["Tags"]
+    )
+    assert calls == [("DeleteTags", {"Resources": [created], "Tags": [{"Key": "Owner"}]})]
 
 
 def create_route(network: Network, *, target: dict[str, str]) -> str:
