@@ -30,7 +30,7 @@ class VoteCounter:
         # Concurrent votes can disagree. A later vote may then join either of them.
         if others and not any(_has_same_selection(vote, decision) for vote in others):
             raise UsageError(
-                f"An earlier approval of plan {decision.plan_id} ({others[0].execution}) chose "
+                f"An earlier approval of plan {decision.plan_id} ({others[0].execution}) selected "
                 "other changes. Approve the same changes, or reject the plan and request the revert again."
             )
         self.environment.audit_store.put_vote(decision)
