@@ -131,7 +131,7 @@ OUTCOME_SITES = (
 )
 APPROVAL_SITE = "request_approval/events.py:build_approval_request"
 CHANNELS = {
-    "the command line, text output": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
+    "the command line, for people": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
     "the command line, in JSON": OutputChannel(
         invoke_drift("--json"), ("cli/console.py:ConsoleOutput.print_reports",)
     ),
