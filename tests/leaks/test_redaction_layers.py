@@ -118,7 +118,7 @@ def fail_operation(operation: str, message: str) -> Callable[[LeakHarness, pytes
 
 UNRESOLVED = f"not db://u:{make_canary('said')}@h"
 RESOLVED = f"not {WHOLE}, {SECURE} or {MEMBER}"
-REPORT_SITE = "reports/document.py:build_scan_report"
+REPORT_SITE = "reports/builder.py:build_scan_report"
 PLAN_SITES = (
     "remediation/planner.py:plan_resource",
     "remediation/planner.py:_ResourcePlanner._redact_changes",
@@ -168,7 +168,7 @@ CHANNELS = {
     ),
     "the stored report of a crash": OutputChannel(
         invoke_scanner("s3 "),
-        ("reports/document.py:build_failure_report",),
+        ("reports/builder.py:build_failure_report",),
         (),
         fail_operation("GetCallerIdentity", UNRESOLVED),
     ),
@@ -176,7 +176,7 @@ CHANNELS = {
         invoke_scanner("scan: log", "scan: answer"),
         (
             "notifications/publisher.py:ReportPublisher._record_error",
-            "scan_stack/run.py:_build_response",
+            "scan_stack/response.py:build_response",
             "runtime/function.py:",
         ),
         prepare=fail_operation("Publish", RESOLVED),
