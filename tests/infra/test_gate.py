@@ -17,15 +17,13 @@ from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import is_read_action
 from infra.approval.definitions import (
-    INVALID_REQUEST_ERRORS,
-    NON_RETRYABLE_ERRORS,
-    SERVICE_UNAVAILABLE,
     WorkflowTargets,
     build_decide_definition,
     build_remind_definition,
     build_revert_definition,
     build_run_definition,
 )
+from infra.approval.error_names import INVALID_REQUEST_ERRORS, NON_RETRYABLE_ERRORS, SERVICE_UNAVAILABLE
 from infra.config.models import load_config
 from infra.shared.asl import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment

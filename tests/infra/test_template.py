@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from infra.config.models import load_config
-from infra.scanner.monitoring import compute_evaluation_periods, compute_scan_interval
+from infra.scanner.monitoring import compute_evaluation_periods
+from infra.scanner.schedule import compute_scan_interval
 from tests.infra.conftest import SynthesizedApp, synthesize
 
 STACKS = ("Shop", "Billing", "Partner")

@@ -21,7 +21,8 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.scan.stack import ProgressCallback, ScanSettings, scan_stacks
+from driftwarden.scan.jobs import ProgressCallback
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 RESOURCES = 50

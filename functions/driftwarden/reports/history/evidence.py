@@ -62,8 +62,9 @@ class ScanEvidence:
         self._listed = {entry.logical_id for entry in (*report.clean, *report.drifted, *report.not_compared)}
         for entry in (*report.not_supported, *report.skipped, *report.deleted):
             self._unproven[entry.logical_id].append("")
-        for changed in (*report.drifted, *report.appeared):
-            self._unproven[changed.logical_id] += [change.path for change in changed.changes]
+        for group in (report.drifted, report.appeared):
+            for changed in group:
+                self._unproven[changed.logical_id] += [change.path for change in changed.changes]
         for masked in report.masked:
             self._unproven[masked.logical_id] += masked.paths
         for partly in report.partly_compared:

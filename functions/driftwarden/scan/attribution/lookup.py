@@ -89,11 +89,14 @@ def look_up_attribution(
 
 def _build_lookup_attributes(record: ResourceState) -> list[LookupAttributeTypeDef]:
     """Return a filter for each resource name, then one for the whole service."""
-    names = [
+    names: list[LookupAttributeTypeDef] = [
         {"AttributeKey": "ResourceName", "AttributeValue": name}
         for name in get_resource_names(record.physical_id)
     ]
-    source = {"AttributeKey": "EventSource", "AttributeValue": get_event_source(record.resource_type)}
+    source: LookupAttributeTypeDef = {
+        "AttributeKey": "EventSource",
+        "AttributeValue": get_event_source(record.resource_type),
+    }
     return [*names, source][:MAX_CALLS]
 
 
