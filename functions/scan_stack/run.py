@@ -225,6 +225,7 @@ class ScanRunner:
         if self._attributor:
             self._inputs = ScanInputs(
                 records=self._attributor.state.records,
+                other_stacks=self._attributor.state.other_stacks,
                 rules=rules,
                 ignores_undeclared=event.undeclared == "ignore",
                 lacks_acceptances=bool(self._attributor.state.acceptances_error),

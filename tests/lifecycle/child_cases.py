@@ -88,7 +88,9 @@ def stream_policy(client: Client) -> Steps:
     client("kinesis").create_stream(StreamName="clicks", ShardCount=1)
     yield "Kinesis::Stream", "clicks", {}
     stream = arn("kinesis", "stream/clicks")
-    client("kinesis").put_resource_policy(ResourceARN=stream, Policy=policy("kinesis:*", OTHER_ACCOUNT))
+    client("kinesis").put_resource_policy(
+        ResourceARN=stream, Policy=policy("kinesis:GetRecords", OTHER_ACCOUNT, stream)
+    )
     yield "Kinesis::ResourcePolicy", stream, {"ResourceArn": stream}
 
 
@@ -250,7 +252,13 @@ def bus_rule(client: Client) -> Steps:
     events.put_targets(
         Rule="copy",
         EventBusName="bus",
-        Targets=[{"Id": "a", "Arn": arn("events", "event-bus/default", OTHER_ACCOUNT)}],
+        Targets=[
+            {
+                "Id": "a",
+                "Arn": arn("events", "event-bus/default", OTHER_ACCOUNT),
+                "RoleArn": arn("iam", "role/copy"),
+            }
+        ],
     )
     yield "Events::Rule", rule, {"EventBusName": "bus"}
 

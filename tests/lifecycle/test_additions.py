@@ -314,3 +314,41 @@ def test_addition_is_attributed_to_the_event_that_created_it(sandbox: Sandbox) -
     found = find_attribution(events, scan_parent(sandbox), "fn", "AWS::Lambda::Function")
     assert found
     assert (found.event.event_id, found.certainty) == ("AddPermission20150331v2", "exact")
+
+
+def test_yaml_definition_explains_only_its_own_routes(sandbox: Sandbox) -> None:
+    api = add(sandbox, "http_route")[2]["ApiId"]
+    sandbox.client("apigatewayv2").create_route(ApiId=api, RouteKey="GET /pets")
+    sandbox.record("Parent", "AWS::ApiGatewayV2::Api", api, {"Body": "paths:\n  /pets:\n    get: {}"})
+    assert list_paths(sandbox) == ["Routes.GET:/admin"]
+
+
+@pytest.mark.parametrize("template", [{"BodyS3Location": {"Bucket": "a", "Key": "b"}}, {"Body": "{"}])
+def test_api_with_an_unreadable_definition_is_partly_compared(sandbox: Sandbox, template: Any) -> None:
+    sandbox.record("Parent", "AWS::ApiGatewayV2::Api", add(sandbox, "http_route")[2]["ApiId"], template)
+    (finding,) = sandbox.scan().findings
+    assert finding.changes == ()
+    assert {item.path for item in finding.unreturned} >= {("Routes",), ("Authorizers",)}
+
+
+def test_group_follows_the_schedule_of_another_stack(sandbox: Sandbox) -> None:
+    kind, name, schedule = add(sandbox, "group_schedule")
+    deploy_other_stack(sandbox, (kind, name, {**schedule, "MaxSize": 5}))
+    for size, paths in ((5, []), (6, ["MaxSize"])):
+        sandbox.client("autoscaling").update_auto_scaling_group(AutoScalingGroupName="web", MaxSize=size)
+        assert list_paths(sandbox) == paths
+
+
+def test_rest_api_that_cloud_control_cannot_read_is_compared_with_its_children(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    api, document = add(sandbox, "rest_method")[2]["RestApiId"], policy("execute-api:Invoke")
+    stub_operations(
+        sandbox,
+        monkeypatch,
+        {"GetResource": make_failing_stub("TypeNotFoundException", "GetResource")},
+        amended={"GetRestApi": lambda _, response: {**response, "policy": json.dumps(document)[1:-1]}},
+    )
+    template = {"Name": "store", "Policy": json.loads(document)}
+    sandbox.record("Parent", "AWS::ApiGateway::RestApi", api, template, observed=False)
+    assert list_paths(sandbox) == ["Name", "Methods.GET:/"]

@@ -235,3 +235,12 @@ def test_untouched_readbacks_have_no_undeclared_values() -> None:
     assert all(OMITTED_SIBLINGS.get(name) == alerts[name] for name in alerts.keys() - EDITED_READBACKS), (
         alerts
     )
+
+
+def test_real_aws_responses_are_read_and_compared() -> None:
+    fillers = Path(__file__).with_name("child_fillers.json")  # Invented: no parent has children.
+    cases = CORPUS / "open" / "aws-responses.jsonl"
+    *faults, summary = run_scorer(TOOLS / "score_recordings.py", cases, "--fillers", fillers)
+    assert parse_metrics(r"unrecorded (\d+)", summary) == (0,)
+    # This case expects drift where the live value equals the template and only the capture differs.
+    assert [line for line in faults if not line.startswith("missed: r0631 ")] == []

@@ -82,6 +82,7 @@ _EBS_GRANT = {
 }
 _LOG_DELIVERY = {
     "Sid": "AWSLogDeliveryWrite",
+    "Action": "s3:PutObject",
     "Effect": "Allow",
     "Principal": {"Service": "delivery.logs.amazonaws.com"},
     "Condition": {"StringEquals": {"aws:SourceAccount": ACCOUNT}},

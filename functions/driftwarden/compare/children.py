@@ -26,7 +26,7 @@ def find_declarations(
     collection: ChildCollection, children: Sequence[Child], parent: ResourceState, resources: SiblingLookup
 ) -> list[ResourceState | None]:
     """Return, for each child of `parent`, the one of `resources` that declares it, or None."""
-    names = _list_names(parent)
+    names = list_parent_names(parent)
     owners: list[ResourceState | None] = [None] * len(children)
     for declaration in collection.declared_by:
         by_key = {
@@ -49,7 +49,8 @@ def find_declarations(
     return owners
 
 
-def _list_names(parent: ResourceState) -> set[str]:
+def list_parent_names(parent: ResourceState) -> set[str]:
+    """Return the names by which a declaration can refer to `parent`."""
     name = parse_resource_name(parent.physical_id)
     if ":secret:" in parent.physical_id:
         return {name, _SECRET_SUFFIX.sub("", name)}

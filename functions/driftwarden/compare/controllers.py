@@ -38,6 +38,7 @@ def apply_controllers(
         uncaptured = pattern[0] in template and pattern[0] not in baseline
         value = ControlledValue(
             record=record,
+            account_id=context.account_id,
             stack=context,
             other_stacks=context.other_stacks,
             live=live,

@@ -42,6 +42,7 @@ class TypeRules:
     normalizers: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
     substitutions: Mapping[str, str]
     owned_by: Mapping[SchemaPath, OwnedElementsFinder]
+    detachable: frozenset[SchemaPath]
     autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
     controlled_by: Mapping[SchemaPath, Controller]
     service_readable: frozenset[str]
@@ -114,6 +115,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         normalizers={path: prop.normalize for path, prop in declarations.items() if prop.normalize},
         substitutions=substitutions,
         owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
+        detachable=_select_paths(declarations, lambda prop: prop.detachable),
         autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
         controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by},
         service_readable=frozenset(spec.readable_properties if spec and by_service else ()),

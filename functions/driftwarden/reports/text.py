@@ -146,7 +146,7 @@ def format_masked(report: StackReport) -> Iterator[StyledLine]:
 def _format_unreturned(report: StackReport) -> Iterator[StyledLine]:
     findings = [f for f in report.findings if f.unreturned]
     if findings:
-        heading = f"  {_format_count(findings, 'resource')} with declared values that AWS does not return:"
+        heading = f"  {_format_count(findings, 'resource')} with values that cannot be compared:"
         yield StyledLine(heading, "warn")
     for finding in findings:
         for unreturned in finding.unreturned:

@@ -26,6 +26,7 @@ from driftwarden.core.model import (
     Path,
     Severity,
     SeverityLevel,
+    UnreturnedProperty,
 )
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -74,12 +75,16 @@ class AdditionScan:
         self.additions: list[Addition] = []
         self.failures: dict[str, str] = {}
         self._foreign: list[tuple[Path, ForeignResource]] = []
+        self._skipped: list[UnreturnedProperty] = []
         self._baseline = baseline
         self._context = context
 
     def run(self, collections: Sequence[ChildCollection]) -> None:
         """Compare each collection. A failure affects only its own collection."""
         for collection in collections:
+            if collection.skip_reason and (reason := collection.skip_reason(self.read.properties)):
+                self._skipped.append(UnreturnedProperty(path=(collection.name,), reason=reason))
+                continue
             try:
                 self.additions += self._compare(collection)
             except ReadError as error:
@@ -111,6 +116,7 @@ class AdditionScan:
             finding,
             outcome=Outcome.DRIFTED if drift else finding.outcome,
             changes=(*finding.changes, *drift),
+            unreturned=(*finding.unreturned, *self._skipped),
             # A summary replaces the findings of single children, which must not count as resolved.
             uncompared_paths=(
                 *finding.uncompared_paths,

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.explain import RuleTrace
+from driftwarden.compare.siblings.detached import drop_detached
 from driftwarden.compare.three_way import (
     align_template,
     drop_uncaptured_fields,
@@ -56,6 +57,9 @@ class ExpectationBuilder:
         captured = Expectation(record=record, baseline=baseline)
         if record.observed is None:
             return captured
+        if (attached := drop_detached(record, baseline.values, self.live, self.context)) is not record:
+            captured = self._expect(attached)
+            record, baseline = captured.record, captured.baseline
         declared = self.resolve(replace(record, observed=None)).values
         template = align_template(record, declared, baseline.values)
         comparable = drop_uncaptured_fields(record, template, baseline.values, self.live)

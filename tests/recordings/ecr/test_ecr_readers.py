@@ -67,6 +67,13 @@ def test_reads_repository_policy(repository: Any, read: Any) -> None:
     assert policy == {"Statement": [{"Principal": "*"}]}
 
 
+def test_declared_dual_layer_key_is_read(repository: Any, read: Any) -> None:
+    encryption = {"encryptionType": "KMS_DSSE", "kmsKey": "live"}
+    repository["ecr:DescribeRepositories"]["repositories"][0]["encryptionConfiguration"] = encryption
+    result = read("AWS::ECR::Repository", NAME, {"EncryptionConfiguration": {"KmsKey": "declared"}})
+    assert result.properties["EncryptionConfiguration"]["KmsKey"] == "live"
+
+
 @pytest.mark.parametrize("kind", ["AES256", "KMS_DSSE"])
 def test_only_the_kms_encryption_shows_a_key(repository: Any, read: Any, kind: str) -> None:
     encryption = {"encryptionType": kind, "kmsKey": "unused"}

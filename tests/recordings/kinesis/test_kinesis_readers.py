@@ -61,6 +61,12 @@ def test_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
     )
 
 
+@pytest.mark.parametrize("count", [1, 250], ids=["closed shards", "several pages"])
+def test_declared_shard_count_is_the_number_of_open_shards(stream: Any, read: Any, count: int) -> None:
+    stream["kinesis:DescribeStreamSummary"]["StreamDescriptionSummary"]["OpenShardCount"] = count
+    assert read(STREAM, "orders", {"ShardCount": 4}).properties["ShardCount"] == count
+
+
 def test_on_demand_shard_count_is_omitted(stream: Any, read: Any) -> None:
     described = stream["kinesis:DescribeStream"]["StreamDescription"]
     described["StreamModeDetails"] = {"StreamMode": "ON_DEMAND"}

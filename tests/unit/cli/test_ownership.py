@@ -243,15 +243,52 @@ def test_ignored_undeclared_values_read_no_other_stack(
     assert run("drift", "Shop", "--undeclared", "ignore").status == 0
 
 
-def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner) -> None:
+@pytest.mark.parametrize("declares_rules", [True, False])
+def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner, *, declares_rules: bool) -> None:
     parent = create_security_group()
+    if not declares_rules:
+        parent.row["properties"].clear()
     rule = parent.attach(5432)["properties"]
     del rule["Description"]
-    ec2 = boto3.client("ec2")
     parent.deploy(run)
-    ec2.revoke_security_group_ingress(**rule)
+    boto3.client("ec2").revoke_security_group_ingress(**rule)
+    expected = parent.read()
+    assert run("drift", "Shop", "--strict").status == 0
+    parent.attach(2222)
     run(*REVERT)
-    assert "5432" not in str(parent.read())
+    assert parent.read() == expected
+
+
+def test_removal_of_an_accepted_attachment_is_drift(run: CliRunner) -> None:
+    parent = create_user_with_groups()
+    parent.deploy(run)
+    parent.attach(1)
+    assert run("drift", "Shop", "--strict", "--accept", "--yes").status == 0
+    boto3.client("iam").remove_user_from_group(UserName="app", GroupName="g1")
+    assert run("drift", "Shop").status == 1
+
+
+def test_captured_bus_policy_follows_the_statements_of_other_stacks(run: CliRunner) -> None:
+    events = boto3.client("events")
+    events.create_event_bus(Name="bus")
+
+    def attach(number: int) -> dict[str, Any]:
+        grant = {"EventBusName": "bus", "StatementId": f"s{number}", "Principal": str(number) * 12}
+        events.put_permission(**grant, Action="events:PutEvents")
+        return build_row("AWS::Events::EventBusPolicy", f"bus|s{number}", **grant)
+
+    def read() -> list[str]:
+        return [s["Sid"] for s in json.loads(events.describe_event_bus(Name="bus")["Policy"])["Statement"]]
+
+    attach(1)
+    Parent(build_row("AWS::Events::EventBus", "bus", Name="bus"), attach, read).deploy(run)
+    events.remove_permission(EventBusName="bus", StatementId="s1")
+    assert run("drift", "Shop", "--strict").status == 0
+    put_state("Billing", {"Grant": attach(2)})
+    assert run("drift", "Shop", "--strict").status == 0
+    attach(3)
+    assert run(*REVERT).status == 0
+    assert read() == ["s2"]
 
 
 def test_captured_rule_of_another_stack_is_no_template_mismatch(run: CliRunner) -> None:

@@ -76,7 +76,49 @@ GROUP_NIGHT = {"AutoScaling::ScheduledAction": {"AutoScalingGroupName": "app", "
 TARGET, BOUNDS = "ApplicationAutoScaling::ScalableTarget", {"MinCapacity": 2, "MaxCapacity": 9}
 ASG, RULE, DB = "AutoScaling::AutoScalingGroup", "ElasticLoadBalancingV2::ListenerRule", "RDS::DBInstance"
 
+CANARY = {"CodeDeploy::DeploymentGroup": {"DeploymentConfigName": "CodeDeployDefault.LambdaAllAtOnce"}}
+
+
+def build_bucket_policy(*log_actions: str, account: str = ACCOUNT) -> dict[str, Any]:
+    own = {"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteBucket", "Resource": "arn:aws:s3:::app"}
+    delivery = {
+        "Sid": "AWSLogDeliveryWrite",
+        "Effect": "Allow",
+        "Principal": {"Service": "delivery.logs.amazonaws.com"},
+        "Resource": "arn:aws:s3:::app/*",
+        "Condition": {"StringEquals": {"aws:SourceAccount": account}},
+    }
+    return {"Version": "2012-10-17", "Statement": [own, *({**delivery, "Action": a} for a in log_actions)]}
+
+
 CASES = {
+    "released function version": Case("Lambda::Alias", "FunctionVersion", "9", "10", "8", siblings=CANARY),
+    "canary weight": Case(
+        "Lambda::Alias",
+        "RoutingConfig",
+        {},
+        {"AdditionalVersionWeights": [{"FunctionVersion": "10", "FunctionWeight": 0.1}]},
+        {"AdditionalVersionWeights": [{"FunctionVersion": "8", "FunctionWeight": 0.1}]},
+        settings={"FunctionVersion": "9"},
+        siblings=CANARY,
+        declared=False,
+    ),
+    "flow log delivery": Case(
+        "S3::BucketPolicy",
+        "PolicyDocument",
+        build_bucket_policy(),
+        build_bucket_policy("s3:PutObject"),
+        build_bucket_policy("s3:*"),
+        siblings={"EC2::FlowLog": {"LogDestination": "arn:aws:s3:::app/vpc"}},
+    ),
+    "firewall log delivery": Case(
+        "S3::BucketPolicy",
+        "PolicyDocument",
+        build_bucket_policy(),
+        build_bucket_policy("s3:PutObject"),
+        build_bucket_policy("s3:PutObject", account="999999999999"),
+        siblings={"WAFv2::LoggingConfiguration": {"LogDestinationConfigs": ["arn:aws:s3:::app"]}},
+    ),
     "ECS traffic shift": Case(
         RULE,
         "Actions",

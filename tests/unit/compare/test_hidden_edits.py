@@ -155,3 +155,12 @@ def test_cdk_bucket_notifications_are_expected(capture: Any) -> None:
         build_notifications("a", "b", bridge=False),
     ):
         assert bucket.scan(capture, edited) == ({"NotificationConfiguration"}, intact)
+
+
+@pytest.mark.parametrize(("declared", "alerts"), [("1", False), ("2", True)])
+def test_dual_layer_key_that_cdkd_does_not_capture_is_compared(declared: str, *, alerts: bool) -> None:
+    def build(key: str) -> dict[str, Any]:
+        named = {"KmsKey": f"arn:aws:kms:eu-west-1:111122223333:key/{key}"} if key else {}
+        return {"EncryptionConfiguration": {"EncryptionType": "KMS_DSSE", **named}}
+
+    assert bool(Deployed("ECR::Repository", build(declared)).scan(build(""), build("1"))[0]) == alerts

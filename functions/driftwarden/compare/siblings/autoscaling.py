@@ -9,7 +9,7 @@ from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import SchemaPath
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup
 
 
 def is_in_scaling_range(
@@ -21,7 +21,7 @@ def is_in_scaling_range(
     """
     if (value := _parse_number(aws)) is None:
         return False
-    stacks: tuple[SiblingLookup, ...] = (context, context.other_stacks)
+    stacks: tuple[SiblingLookup, ...] = (context, ChainedLookup(context, context.other_stacks))
     for low, high in (limits for stack in stacks for limits in _find_ranges(record, stack, pattern, element)):
         minimum, maximum = _parse_number(low), _parse_number(high)
         if minimum is not None and maximum is not None and minimum <= value <= maximum:

@@ -12,12 +12,24 @@ from functools import cached_property, reduce
 from typing import Any, Final
 
 from driftwarden.compare.absence import is_unset
+from driftwarden.compare.children import iter_strings, list_parent_names
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules import PropertyContext, get_type_rules
 from driftwarden.compare.siblings.owned import remove_sibling_values
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Path, Properties, ResourceState, StackRef
+from driftwarden.core.model import (
+    ABSENT,
+    NO_OTHER_STACKS,
+    ForeignResource,
+    OtherStacks,
+    Path,
+    Properties,
+    ResourceState,
+    StackRef,
+)
+from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 
 _SECRET_MARKERS: Final = ("***", "{{resolve:")
@@ -45,6 +57,29 @@ def list_shared_properties(differ: ResourceDiffer, paths: Iterable[Path]) -> lis
         if any(path[: len(pattern)] == pattern[: len(path)] for path in paths)
     )
     return [shared for shared in candidates if shared.owner_types]
+
+
+def find_foreign_attachments(
+    record: ResourceState, name: str, other_stacks: OtherStacks
+) -> list[ForeignResource]:
+    """Return the resources of other stacks that name `record` and can add to one property or collection."""
+    recorder = _TypeRecorder()
+    for pattern, find_owned in get_type_rules(record.resource_type).owned_by.items():
+        if pattern[0] == name:
+            list(find_owned(record, recorder))
+    parent = find_parent_type(record.resource_type)
+    child_types = [
+        declaration.resource_type
+        for collection in (parent.children if parent else ())
+        if name in (collection.name, collection.unless_reported)
+        for declaration in collection.declared_by
+    ]
+    names = list_parent_names(record)
+    return [
+        other
+        for other in other_stacks.of_type(*recorder.requested, *child_types)
+        if not names.isdisjoint(map(parse_resource_name, iter_strings(other.properties)))
+    ]
 
 
 @dataclass(slots=True)

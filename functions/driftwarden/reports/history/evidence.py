@@ -10,9 +10,17 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Final
 
+from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import ABSENT, Acceptance, NotComparedCause, ResourceState
+from driftwarden.core.model import (
+    ABSENT,
+    NO_OTHER_STACKS,
+    Acceptance,
+    NotComparedCause,
+    OtherStacks,
+    ResourceState,
+)
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import (
     COVERAGE_GAP_ID,
@@ -40,6 +48,7 @@ class ScanInputs:
     """
 
     records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
+    other_stacks: OtherStacks = NO_OTHER_STACKS
     rules: tuple[FileRule, ...] | None = None
     ignores_undeclared: bool = False
     lacks_acceptances: bool = False
@@ -108,7 +117,7 @@ class ScanEvidence:
         return Expectation(
             resource=self._digest(record.physical_id),
             declared=self._digest(declared),
-            attachments=self._digest(self._find_attachments(record) if can_be_attached else ABSENT),
+            attachments=self._digest(self._find_attachments(record, path) if can_be_attached else ABSENT),
             captured=self._digest(_get_value(record.observed, path)),
             accepted=self._digest(repr(found) if (found := _find_acceptances(record, path)) else ABSENT),
             snapshot=self.document.snapshot_id,
@@ -167,15 +176,19 @@ class ScanEvidence:
         is_declared = now.declared != before.declared or now.attachments not in ("", before.attachments)
         return FindingState.DECLARED if is_declared else FindingState.RESOLVED
 
-    def _find_attachments(self, record: ResourceState) -> Any:
-        """Return the properties of the resources of the same service that name `record`, or ABSENT."""
+    def _find_attachments(self, record: ResourceState, path: str) -> Any:
+        """Return the properties of the resources in any stack that attach to `record`, or ABSENT."""
         service = record.resource_type.rpartition("::")[0] + "::"
-        return {
+        foreign = find_foreign_attachments(record, path.partition(".")[0], self.inputs.other_stacks)
+        own = {
             other.logical_id: other.properties
             for identifier in (record.physical_id, str(record.attributes.get("Arn")))
             for other in self._referrers.get(identifier, ())
             if other is not record and other.resource_type.startswith(service)
-        } or ABSENT
+        }
+        return (
+            own | {f"{other.stack.name}/{other.logical_id}": other.properties for other in foreign} or ABSENT
+        )
 
     @cached_property
     def _referrers(self) -> Mapping[str, list[ResourceState]]:

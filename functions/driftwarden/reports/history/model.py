@@ -42,7 +42,7 @@ END_REASONS: Final = {
     FindingState.RESOLVED: "the live value matches the expected value again",
     FindingState.REVERTED: "an approved revert restored the expected value",
     FindingState.ACCEPTED: "a person accepted the live value",
-    FindingState.DECLARED: "the template changed and now declares the live value",
+    FindingState.DECLARED: "a template changed and now declares the live value",
     FindingState.REPLACED: "a deployment replaced the resource",
     FindingState.REMOVED: "the resource left the stack",
 }

@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
@@ -16,10 +16,14 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 _NOT_FOUND_CODES = ("RepositoryNotFoundException",)
 
 
-def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    kind = configuration.get("encryptionType", "AES256")
-    key = {"KmsKey": configuration["kmsKey"]} if kind == "KMS" and "kmsKey" in configuration else {}
-    return {"EncryptionType": kind} | key
+def _read_encryption(context: ResourceRead) -> dict[str, Any]:
+    kind = context.get("main.encryptionConfiguration.encryptionType", "AES256")
+    key = context.get("main.encryptionConfiguration.kmsKey", None)
+    # cdkd does not capture the key of KMS_DSSE, so only a declared one has a value to be compared with.
+    has_baseline = kind == "KMS" or (
+        kind == "KMS_DSSE" and context.get("props.EncryptionConfiguration.KmsKey", None)
+    )
+    return {"EncryptionType": kind} | ({"KmsKey": key} if key and has_baseline else {})
 
 
 def _drop_unused_filters(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
@@ -85,7 +89,7 @@ REPOSITORY = ResourceType(
     ),
     uncaptured=("RepositoryPolicyText",),
     properties={
-        "EncryptionConfiguration": Prop(_convert_encryption, empty={"EncryptionType": "AES256"}),
+        "EncryptionConfiguration": Prop(read=_read_encryption, empty={"EncryptionType": "AES256"}),
         "ImageScanningConfiguration": Prop(
             lambda scan: {"ScanOnPush": scan},
             response_path="imageScanningConfiguration.scanOnPush",

@@ -19,6 +19,7 @@ from driftwarden.resources.spec.children import (
     parse_policy,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import (
     Converter,
     capitalize_keys,
@@ -35,6 +36,8 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
@@ -235,6 +238,30 @@ _GET_BUS_POLICY = Call(
 )
 
 
+def _resolve_attached_statements(value: ControlledValue) -> Any:
+    """Expect the statements of any stack's EventBusPolicy resources as they are now, not as captured.
+
+    A captured statement that is gone is no longer expected, unless the policy was declared or accepted.
+    """
+    expected, actual = (list_or_empty(get_path(side, "Statement")) for side in (value.expected, value.actual))
+    if not expected or expected == actual:
+        return value.expected
+    attached = {
+        other.properties.get("StatementId")
+        for other in value.all_stacks.of_type("AWS::Events::EventBusPolicy")
+        if refers_to(other.properties.get("EventBusName"), value.record, "Name")
+    }
+    if value.declared is ABSENT and all(item.path[0] != "Policy" for item in value.record.acceptances):
+        live_ids = {get_path(item, "Sid") for item in actual}
+        expected = [item for item in expected if get_path(item, "Sid") in live_ids]
+    own = [item for item in expected if get_path(item, "Sid") not in attached]
+    foreign = [item for item in actual if get_path(item, "Sid") in attached]
+    # Without an expected policy, the collection PolicyStatements checks each statement.
+    return (
+        {**value.expected, "Statement": [*own, *foreign]} if own or value.declared is not ABSENT else ABSENT
+    )
+
+
 def _list_statements(read: ChildRead) -> list[Child]:
     return [
         statement for policy in parse_policy(read.fetch(_GET_BUS_POLICY)) for statement in policy["Statement"]
@@ -322,6 +349,7 @@ EVENT_BUS = ParentType(
         "Policy": Prop(
             non_empty(json_document),
             never_defaulted=True,
+            controlled_by=_resolve_attached_statements,
             write=_PERMISSION,
             remove=_REMOVE_PERMISSION,
             warn="the set of accounts that can send events changes",

@@ -34,7 +34,10 @@ def _read_shard_count(context: ResourceRead) -> object:
     """Return the shard count, or ABSENT for on-demand streams, which scale with traffic."""
     if context.get("main.StreamModeDetails.StreamMode") != "PROVISIONED":
         return ABSENT
-    return len(context.get("main.Shards", []))
+    # cdkd captures the length of this page: at most 100 shards, including those closed by resharding. Only
+    # a declared count can overrule that capture, so an undeclared one must be counted the same way.
+    listed = len(context.get("main.Shards", []))
+    return context.get("summary.OpenShardCount", listed) if "ShardCount" in context.properties else listed
 
 
 def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol, TypeAlias
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import Properties, ResourceState, SeverityLevel
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Call, ResourceType, Write
@@ -112,6 +112,8 @@ class ChildCollection:
         is_implicit: Whether AWS or the parent's own properties created the child.
         unless_reported: A property of the parent that also holds these children. The collection is skipped
             while that property has a finding.
+        skip_reason: Given the parent's declared properties, returns why implicit children cannot be told from
+            additions, or an empty string. The parent is then reported as partly compared.
         created_by: The operation that adds a child. It identifies CloudTrail events and the calls of CDK's
             `AwsCustomResource`.
         level: The severity of an addition that gives neither public nor cross-account access.
@@ -131,6 +133,7 @@ class ChildCollection:
     declared_by: tuple[DeclaredBy, ...] = ()
     is_implicit: Callable[[Child, ChildRead], bool] | None = None
     unless_reported: str = ""
+    skip_reason: Callable[[Properties], str] | None = None
     created_by: str
     level: SeverityLevel = SeverityLevel.MEDIUM
     effect: str
@@ -155,9 +158,12 @@ class ParentType(ResourceType):
 
     Attributes:
         children: The collections, in the order in which additions are removed.
+        fallback_reader: Reads the parent through its service if Cloud Control cannot, so that its children
+            are still listed. It may use only the IAM actions of the listings.
     """
 
     children: tuple[ChildCollection, ...]
+    fallback_reader: ResourceType | None = None
 
     @property
     def child_spec(self) -> ResourceType:

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty, refers_to
+from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup, list_or_empty, refers_to
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -25,12 +25,18 @@ class ControlledValue:
     """
 
     record: ResourceState
+    account_id: str | None
     stack: SiblingLookup
     other_stacks: SiblingLookup
     live: Properties
     declared: Any
     expected: Any
     actual: Any
+
+    @property
+    def all_stacks(self) -> SiblingLookup:
+        """This stack, then the others."""
+        return ChainedLookup(self.stack, self.other_stacks)
 
     def is_enabled(self, path: str) -> bool:
         """Return whether the resource was deployed with the flag at a dotted path set to true."""
@@ -127,7 +133,7 @@ def accept_attached(type_name: str, reference: str, field: str) -> Controller:
             and any(
                 refers_to(other.properties.get(reference), value.record)
                 and other.properties.get(field) == value.actual
-                for other in value.stack.of_type(type_name)
+                for other in value.all_stacks.of_type(type_name)
             )
         )
     )

@@ -4,23 +4,39 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any
 from urllib.parse import urlsplit
 
 from driftwarden.core.model import Properties
+from driftwarden.core.yaml_text import try_parse_yaml
 from driftwarden.resources.spec.responses import get_path
 
 
-def _load_body(properties: Properties) -> Mapping[str, Any] | None:
-    """Return the definition: {} if the API has none, None if it is in S3 or is not JSON."""
-    if properties.get("BodyS3Location"):
-        return None
-    body = properties.get("Body") or {}
+@lru_cache(maxsize=4)
+def _parse_body(text: str) -> Any:
     try:
-        body = json.loads(body) if isinstance(body, str) else body
+        return json.loads(text)
     except ValueError:
-        return None
-    return body if isinstance(body, Mapping) else None
+        return try_parse_yaml(text)
+
+
+def _load_body(properties: Properties) -> Any:
+    body = properties.get("Body") or {}
+    return _parse_body(body) if isinstance(body, str) else body
+
+
+def explain_unreadable_definition(properties: Properties) -> str:
+    """Return why the children of the definition are unknown, or "" if the functions below can be used."""
+    if properties.get("BodyS3Location"):
+        cause = "is in S3, which scans do not read"
+    elif not isinstance(_load_body(properties), Mapping):
+        cause = "is neither JSON nor YAML without aliases"
+    else:
+        return ""
+    return (
+        f"additions are not checked because the OpenAPI definition {cause}; declare it as an object in Body"
+    )
 
 
 def _list_base_paths(body: Mapping[str, Any]) -> set[str]:
@@ -39,13 +55,8 @@ def _split(path: str) -> list[str]:
 
 
 def defines_path(properties: Properties, path: str, method: str = "") -> bool:
-    """Return whether the definition creates a method, or without `method` the resource at `path`.
-
-    A definition that cannot be read is assumed to create everything.
-    """
+    """Return whether the definition creates a method, or without `method` the resource at `path`."""
     body = _load_body(properties)
-    if body is None:
-        return True
     wanted = _split(path)
     operation = "x-amazon-apigateway-any-method" if method == "ANY" else method.lower()
     for base in _list_base_paths(body):
@@ -61,9 +72,9 @@ def defines_path(properties: Properties, path: str, method: str = "") -> bool:
 
 
 def defines_authorizer(properties: Properties, name: str) -> bool:
-    """Return whether the definition has a security scheme of this name, or cannot be read."""
+    """Return whether the definition has a security scheme of this name."""
     body = _load_body(properties)
-    return body is None or name in {
+    return name in {
         **body.get("securityDefinitions", {}),
         **body.get("components", {}).get("securitySchemes", {}),
     }

@@ -77,3 +77,15 @@ def refers_to(value: Any, record: ResourceState, *properties: str) -> bool:
 def list_or_empty(value: Any) -> list[Any]:
     """Return the value if it is a list, otherwise an empty list."""
     return value if isinstance(value, list) else []
+
+
+class ChainedLookup:
+    """Looks in several lookups in turn. A later one is not consulted if the caller stops iterating."""
+
+    def __init__(self, *lookups: SiblingLookup) -> None:
+        self._lookups = lookups
+
+    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+        """Iterate over the resources of the given types."""
+        for lookup in self._lookups:
+            yield from lookup.of_type(*type_names)

@@ -13,6 +13,7 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
+from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.scan.read.context import ReadContext
@@ -26,7 +27,18 @@ _INVALID_IDENTIFIER_CODE: Final = "ValidationException"
 
 
 def read_with_cloud_control(context: ReadContext) -> ReadResult:
-    """Read a resource with Cloud Control GetResource.
+    """Read a resource with Cloud Control or, if that is unsupported, with its type's fallback reader."""
+    result, record = _get_resource(context), context.record
+    parent = find_parent_type(record.resource_type) if isinstance(result, UnsupportedResource) else None
+    if parent is None or parent.fallback_reader is None:
+        return result
+    return read_declared_type(
+        ReadContext(parent.fallback_reader, record, context.access, context.siblings, context.properties)
+    )
+
+
+def _get_resource(context: ReadContext) -> ReadResult:
+    """Call GetResource.
 
     "Not found" means deleted only if Cloud Control also provisioned the resource. Otherwise the physical id
     may not be a Cloud Control identifier.

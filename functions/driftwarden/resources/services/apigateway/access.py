@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import json
+from typing import Any
+
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.apigateway.children import REST_API_CHILDREN
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
@@ -67,12 +71,43 @@ GATEWAY_RESPONSE = ResourceType(
     },
 )
 
+
+def _parse_policy(text: str) -> Any:
+    """GetRestApi escapes the policy like the content of a JSON string."""
+    document = json_document(text)
+    return json_document(json.loads(f'"{text}"')) if isinstance(document, str) else document
+
+
+_API_READER = ResourceType(
+    name="AWS::ApiGateway::RestApi",
+    service="apigateway",
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetRestApi", {"restApiId": "{id}"}),),
+    properties={
+        "ApiKeySourceType": Prop(response_path="apiKeySource"),
+        "BinaryMediaTypes": Prop(),
+        "Description": Prop(),
+        "DisableExecuteApiEndpoint": Prop(),
+        "EndpointAccessMode": Prop(),
+        "EndpointConfiguration": Prop(
+            pick(IpAddressType="ipAddressType", Types="types", VpcEndpointIds="vpcEndpointIds")
+        ),
+        "MinimumCompressionSize": Prop(),
+        "Name": Prop(),
+        "Policy": Prop(non_empty(_parse_policy)),
+        "SecurityPolicy": Prop(),
+        "Tags": Prop(tag_list),
+    },
+)
+
 API = ParentType(
     name="AWS::ApiGateway::RestApi",
     console_page="apigateway/main/apis/{id}/resources",
     service="apigateway",
     not_found_codes=("NotFoundException",),
     children=REST_API_CHILDREN,
+    fallback_reader=_API_READER,
     derived_from={
         "BinaryMediaTypes": ("Body", "BodyS3Location"),
         "Description": ("Body", "BodyS3Location"),

@@ -15,7 +15,7 @@ from driftwarden.resources.spec.children import (
     join_properties,
     list_call,
 )
-from driftwarden.resources.spec.openapi import defines_authorizer, defines_path
+from driftwarden.resources.spec.openapi import defines_authorizer, defines_path, explain_unreadable_definition
 from driftwarden.resources.spec.types import Call, Write
 
 _API: Final = {"restApiId": "{id}"}
@@ -60,6 +60,7 @@ REST_API_CHILDREN = (
             ),
         ),
         is_implicit=lambda method, read: defines_path(read.properties, method["path"], method["httpMethod"]),
+        skip_reason=explain_unreadable_definition,
         created_by="PutMethod",
         level=SeverityLevel.HIGH,
         effect="An added method exposes another operation",
@@ -86,6 +87,7 @@ REST_API_CHILDREN = (
         is_implicit=lambda resource, read: (
             resource["path"] == "/" or defines_path(read.properties, resource["path"])
         ),
+        skip_reason=explain_unreadable_definition,
         created_by="CreateResource",
         level=SeverityLevel.LOW,
         effect="The API has an added path",
@@ -121,6 +123,7 @@ REST_API_CHILDREN = (
         identity="id",
         declared_by=(DeclaredBy("AWS::ApiGateway::Authorizer", "RestApiId", _get_id_parts),),
         is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["name"]),
+        skip_reason=explain_unreadable_definition,
         created_by="CreateAuthorizer",
         level=SeverityLevel.HIGH,
         effect="An added authorizer can admit other callers",

@@ -13,7 +13,7 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
-from driftwarden.resources.spec.openapi import defines_authorizer, defines_path
+from driftwarden.resources.spec.openapi import defines_authorizer, defines_path, explain_unreadable_definition
 from driftwarden.resources.spec.types import Write
 
 _API: Final = {"ApiId": "{id}"}
@@ -40,6 +40,7 @@ API_CHILDREN = (
         identity=lambda route: route["RouteKey"].replace(" ", ":"),
         declared_by=(DeclaredBy("AWS::ApiGatewayV2::Route", "ApiId", child_key="RouteId"),),
         is_implicit=_is_implicit_route,
+        skip_reason=explain_unreadable_definition,
         created_by="CreateRoute",
         level=SeverityLevel.HIGH,
         effect="An added route exposes another operation",
@@ -76,6 +77,7 @@ API_CHILDREN = (
             ),
         ),
         is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["Name"]),
+        skip_reason=explain_unreadable_definition,
         created_by="CreateAuthorizer",
         level=SeverityLevel.HIGH,
         effect="An added authorizer can admit other callers",

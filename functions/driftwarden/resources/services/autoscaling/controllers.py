@@ -82,9 +82,15 @@ def _list_scheduled(record: ResourceState, stack: SiblingLookup, name: str) -> l
 
 
 def accept_scheduled_size(name: str) -> Controller:
-    """Build a rule that accepts the values to which the stack's scheduled actions set a size property."""
+    """Build a rule that accepts the values to which any stack's scheduled actions set a size property."""
     return accept_if(
-        lambda value: str(value.actual) in map(str, _list_scheduled(value.record, value.stack, name))
+        lambda value: (
+            str(value.actual) != str(value.expected)
+            and any(
+                str(value.actual) in map(str, _list_scheduled(value.record, stack, name))
+                for stack in (value.stack, value.other_stacks)
+            )
+        )
     )
 
 

@@ -129,6 +129,7 @@ def _build_managed_policies_prop(write: ListWrite) -> Prop:
         never_defaulted=True,
         write=write,
         owned_by=find_sibling_managed_policies,
+        detachable=True,
         evidence=RECORDED,
     )
 
@@ -140,6 +141,7 @@ def _build_inline_policies_prop(kind: str, write: CustomWrite) -> Prop:
         never_defaulted=True,
         write=write,
         owned_by=find_sibling_inline_policies,
+        detachable=True,
         evidence=SCHEMA_DESCRIPTION,
     )
 
@@ -291,6 +293,7 @@ USER = ParentType(
             never_defaulted=True,
             write=_USER_GROUPS,
             owned_by=find_sibling_group_memberships,
+            detachable=True,
             evidence=RECORDED,
         ),
         "LoginProfile": Prop(read=_read_login_profile),

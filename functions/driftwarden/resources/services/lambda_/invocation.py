@@ -8,7 +8,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.services.lambda_.traffic_shift import is_released_version, resolve_canary_weight
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pick_with_defaults
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError
@@ -179,9 +181,14 @@ def _is_alias(record: ResourceState, resource: str) -> bool:
 ALIAS = ResourceType(
     name="AWS::Lambda::Alias",
     properties={
+        "FunctionVersion": Prop(
+            controlled_by=accept_if(is_released_version), evidence="CodeDeploy AppSpec reference"
+        ),
         "ProvisionedConcurrencyConfig.ProvisionedConcurrentExecutions": Prop(
             autoscaled_by=scaled_by("lambda:function:ProvisionedConcurrency", _is_alias)
         ),
-        "RoutingConfig": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
+        "RoutingConfig": Prop(
+            never_defaulted=True, controlled_by=resolve_canary_weight, evidence=SCHEMA_DESCRIPTION
+        ),
     },
 )

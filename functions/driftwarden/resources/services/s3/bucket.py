@@ -224,6 +224,7 @@ BUCKET = ParentType(
         **{
             f"NotificationConfiguration.{kind}Configurations": Prop(
                 owned_by=build_custom_notification_finder(f"{kind}Configurations"),
+                detachable=True,
                 kind=ComparisonKind.SET,
                 evidence="FilterRule reference: filters cannot overlap",
             )

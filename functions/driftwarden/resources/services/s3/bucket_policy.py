@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.s3.log_delivery import resolve_log_delivery
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
@@ -98,6 +99,8 @@ BUCKET_POLICY = ResourceType(
             request_path="Policy",
             serialize=json_document,
             warn="access to the bucket changes",
+            controlled_by=resolve_log_delivery,
+            evidence="CloudWatch Logs User Guide: Logs sent to Amazon S3",
         ),
     },
     writes=(_BUCKET_POLICY,),

@@ -2,23 +2,13 @@
 
 from __future__ import annotations
 
+from driftwarden.resources.services.s3.log_delivery import is_log_delivery_statement
 from driftwarden.resources.spec.children import Child, ChildRead, DeclaredBy, resource_policy_collection
-from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Call, Write
 
 
 def _is_log_delivery_policy(policy: Child, read: ChildRead) -> bool:
-    """Recognize the policy that AWS attaches when this account sends logs, such as flow logs, to a bucket.
-
-    Source: CloudWatch Logs User Guide, "Logs sent to Amazon S3".
-    """
-    return all(
-        str(statement.get("Sid")).startswith("AWSLogDelivery")
-        and statement.get("Effect") == "Allow"
-        and statement.get("Principal") == {"Service": "delivery.logs.amazonaws.com"}
-        and get_path(statement, "Condition.StringEquals.aws:SourceAccount") in (read.account, [read.account])
-        for statement in policy["Statement"]
-    )
+    return all(is_log_delivery_statement(statement, read.account) for statement in policy["Statement"])
 
 
 BUCKET_CHILDREN = (

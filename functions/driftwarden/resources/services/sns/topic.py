@@ -333,6 +333,7 @@ TOPIC = ParentType(
             response_path="subscriptions",
             refuse="a recreated subscription gets a new ARN and must be confirmed again",
             owned_by=_find_sibling_subscriptions,
+            detachable=True,
         ),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "TopicName": Prop(read=lambda context: context.id.rsplit(":", 1)[-1]),
