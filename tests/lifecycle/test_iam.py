@@ -68,9 +68,11 @@ class TestRole:
         )
         for arn in (self.read, self.write):
             iam.attach_role_policy(RoleName="worker", PolicyArn=arn)
-        for inline in (build_policy("logs", "logs:PutLogEvents"), build_policy("queue", "sqs:SendMessage")):
+        policies = [build_policy("logs", "logs:PutLogEvents"), build_policy("queue", "sqs:SendMessage")]
+        for inline in policies:
             self.put(inline)
-        sandbox.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
+        template = {"RoleName": "worker", "ManagedPolicyArns": [self.read, self.write], "Policies": policies}
+        sandbox.record("Worker", "AWS::IAM::Role", "worker", template)
 
     def put(self, inline: dict[str, Any]) -> None:
         self.iam.put_role_policy(
@@ -274,8 +276,9 @@ class TestUser:
             iam.create_group(GroupName=group)
         iam.add_user_to_group(UserName="clerk", GroupName="staff")
         iam.attach_user_policy(UserName="clerk", PolicyArn=self.read)
-        self.put(build_policy("own", "s3:GetObject"))
-        sandbox.record("Clerk", "AWS::IAM::User", "clerk", {"UserName": "clerk"})
+        self.put(inline := build_policy("own", "s3:GetObject"))
+        attached = {"Groups": ["staff"], "ManagedPolicyArns": [self.read], "Policies": [inline]}
+        sandbox.record("Clerk", "AWS::IAM::User", "clerk", {"UserName": "clerk", **attached})
 
     def put(self, inline: dict[str, Any]) -> None:
         text = json.dumps(inline["PolicyDocument"])
@@ -380,8 +383,9 @@ class TestGroup:
         self.read, self.other = map(create_managed_policy, ("read", "other"))
         iam.create_group(GroupName="staff")
         iam.attach_group_policy(GroupName="staff", PolicyArn=self.read)
-        self.put(build_policy("own", "s3:GetObject"))
-        sandbox.record("Staff", "AWS::IAM::Group", "staff", {"GroupName": "staff"})
+        self.put(inline := build_policy("own", "s3:GetObject"))
+        template = {"GroupName": "staff", "ManagedPolicyArns": [self.read], "Policies": [inline]}
+        sandbox.record("Staff", "AWS::IAM::Group", "staff", template)
 
     def put(self, inline: dict[str, Any]) -> None:
         text = json.dumps(inline["PolicyDocument"])

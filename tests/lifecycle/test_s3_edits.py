@@ -217,12 +217,6 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "NotificationConfiguration.TopicConfigurations",
         "PutBucketNotificationConfiguration",
     ),
-    "notification removed": (
-        lambda b: put_notifications(b, OBJECT_CREATED_NOTIFICATION),
-        put_notifications,
-        "NotificationConfiguration.TopicConfigurations",
-        "PutBucketNotificationConfiguration",
-    ),
     "notification added": (
         keep_defaults,
         lambda b: put_notifications(b, OBJECT_CREATED_NOTIFICATION),
@@ -252,3 +246,18 @@ def test_edit_is_reverted_by_one_request(
     bucket.record_baseline()
     calls = bucket.assert_round_trip(lambda: edit(bucket), *path.split())
     assert [name for name, _ in calls] == [operation]
+
+
+def test_removed_notification_is_restored_only_if_it_is_declared(bucket: BucketFixture) -> None:
+    put_notifications(bucket, OBJECT_CREATED_NOTIFICATION)
+    bucket.record_baseline()
+    declared = bucket.sandbox.read("Invoices")["NotificationConfiguration"]
+    put_notifications(bucket)
+    assert bucket.sandbox.find_drift() == {}
+
+    put_notifications(bucket, OBJECT_CREATED_NOTIFICATION)
+    bucket.sandbox.record("Invoices", "AWS::S3::Bucket", BUCKET, {"NotificationConfiguration": declared})
+    calls = bucket.assert_round_trip(
+        lambda: put_notifications(bucket), "NotificationConfiguration.TopicConfigurations"
+    )
+    assert [name for name, _ in calls] == ["PutBucketNotificationConfiguration"]

@@ -6,7 +6,7 @@ Restoring one that the stack does not declare would grant access that its owner 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import reduce
 from typing import Any
@@ -62,6 +62,11 @@ def _find_detached(
 
 
 def _is_same_element(differ: ResourceDiffer, prop: PropertyContext, captured: Any, actual: Any) -> bool:
+    """An edited element is still attached: a revert must restore it, not delete it as an addition."""
     if isinstance(kind := prop.declared_kind, KeyedList):
         return all(get_path(captured, key) == get_path(actual, key) for key in kind.key_fields)
+    if isinstance(captured, Mapping) and isinstance(actual, Mapping):
+        if "Id" in captured and captured["Id"] == actual.get("Id"):
+            return True
+        captured, actual = ({**item, "Description": ""} for item in (captured, actual))
     return differ.is_equivalent(prop.element, captured, actual)

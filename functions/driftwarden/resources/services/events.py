@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import (
     Child,
@@ -226,15 +226,18 @@ _REMOVE_PERMISSION = Write(
 )
 _EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
 
+
+def _owns_policy(bus: ResourceState) -> bool:
+    """Return whether the policy as a whole is declared or accepted, rather than merely captured."""
+    return bool(bus.properties.get("Policy")) or any(item.path[0] == "Policy" for item in bus.acceptances)
+
+
 _GET_BUS_POLICY = Call(
     "DescribeEventBus",
     {"Name": "{id}"},
     result_path="Policy",
     cached_path="main.Policy",
-    when=lambda read: (
-        bool(read.get("live.Policy", None))
-        and not (read.properties.get("Policy") or read.record.baseline.get("Policy"))
-    ),
+    when=lambda read: bool(read.get("live.Policy", None)) and not _owns_policy(read.record),
 )
 
 
@@ -251,15 +254,13 @@ def _resolve_attached_statements(value: ControlledValue) -> Any:
         for other in value.all_stacks.of_type("AWS::Events::EventBusPolicy")
         if refers_to(other.properties.get("EventBusName"), value.record, "Name")
     }
-    if value.declared is ABSENT and all(item.path[0] != "Policy" for item in value.record.acceptances):
+    if not _owns_policy(value.record):
         live_ids = {get_path(item, "Sid") for item in actual}
         expected = [item for item in expected if get_path(item, "Sid") in live_ids]
     own = [item for item in expected if get_path(item, "Sid") not in attached]
     foreign = [item for item in actual if get_path(item, "Sid") in attached]
     # Without an expected policy, the collection PolicyStatements checks each statement.
-    return (
-        {**value.expected, "Statement": [*own, *foreign]} if own or value.declared is not ABSENT else ABSENT
-    )
+    return {**value.expected, "Statement": [*own, *foreign]} if own or _owns_policy(value.record) else ABSENT
 
 
 def _list_statements(read: ChildRead) -> list[Child]:
