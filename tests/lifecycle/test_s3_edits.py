@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.lifecycle.buckets import (
+    BUCKET,
     CORS,
     EXPIRATION_RULE,
     KMS,
@@ -253,7 +254,8 @@ def test_removed_notification_is_restored_only_if_it_is_declared(bucket: BucketF
     bucket.record_baseline()
     declared = bucket.sandbox.read("Invoices")["NotificationConfiguration"]
     put_notifications(bucket)
-    assert bucket.sandbox.find_drift() == {}
+    (reason,) = bucket.sandbox.list_refusal_reasons()
+    assert "this stack does not declare" in reason
 
     put_notifications(bucket, OBJECT_CREATED_NOTIFICATION)
     bucket.sandbox.record("Invoices", "AWS::S3::Bucket", BUCKET, {"NotificationConfiguration": declared})

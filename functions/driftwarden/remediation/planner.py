@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.controllers import apply_controllers
+from driftwarden.compare.siblings.detached import drop_detached
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
@@ -222,6 +223,7 @@ class _ResourcePlanner:
         desired = self.desired
         blockers = {name: (RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
         blockers |= preconditions.find_blockers(self.record, desired, self.live, self.context)
+        blockers |= self._find_detached()
         for name in blockers.keys() & desired.drifted:
             if name in self.live:
                 desired.values[name] = self.live[name]
@@ -229,6 +231,19 @@ class _ResourcePlanner:
                 desired.values.pop(name, None)
         desired.drifted -= blockers.keys()
         return blockers
+
+    def _find_detached(self) -> dict[str, Blocker]:
+        """Block the lists that would get back an attachment which the stack never declared."""
+        attached = drop_detached(self.record, self.baseline.values, self.live, self.context).baseline
+        reason = (
+            "would get back an element that cdkd captured but this stack does not declare; use --strict to "
+            "revert only the other changes, or accept the removal"
+        )
+        return {
+            name: (RefusalKind.REFUSED, f"{name} {reason}")
+            for name in sorted(self.desired.drifted)
+            if attached.get(name) != self.record.baseline.get(name)
+        }
 
     def _iter_property_refusals(self) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:

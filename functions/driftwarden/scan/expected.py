@@ -57,7 +57,8 @@ class ExpectationBuilder:
         captured = Expectation(record=record, baseline=baseline)
         if record.observed is None:
             return captured
-        if (attached := drop_detached(record, baseline.values, self.live, self.context)) is not record:
+        attached = drop_detached(record, baseline.values, self.live, self.context) if self.strict else record
+        if attached is not record:
             captured = self._expect(attached)
             record, baseline = captured.record, captured.baseline
         declared = self.resolve(replace(record, observed=None)).values

@@ -254,8 +254,9 @@ def test_captured_rule_of_a_destroyed_stack_is_not_restored(run: CliRunner, *, d
     boto3.client("ec2").revoke_security_group_ingress(**rule)
     expected = parent.read()
     assert run("drift", "Shop", "--strict").status == 0
+    assert run(*REVERT).status == (0 if declares_rules else 2)
     parent.attach(2222)
-    run(*REVERT)
+    run(*REVERT, "--strict")
     assert parent.read() == expected
 
 
