@@ -10,6 +10,7 @@ from driftwarden.core.errors import DriftwardenError, PublishError, StateError, 
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.state.schema import RESOURCES_MAP
 from driftwarden.state.store import StateStore
 from runtime.function import logger
 
@@ -33,10 +34,15 @@ def find_nested_stacks(store: StateStore, ref: StackRef) -> list[StackRef]:
 def is_declared_by_parent(store: StateStore, ref: StackRef) -> bool:
     """Return whether a parent still records the stack, in which case missing state is an error."""
     parent, _, logical_id = ref.name.rpartition("~")
+    if not parent:
+        return False
     try:
-        return bool(parent) and logical_id in store.load(StackRef(parent, ref.region)).records
+        state = store.load(StackRef(parent, ref.region))
     except StateNotFound:
         return False
+    return logical_id in state.records or any(
+        row.logical_id in (logical_id, RESOURCES_MAP) for row in state.unreadable
+    )
 
 
 def forget_nested_stack(bucket: ReportBucket, root: StackId, name: str) -> None:

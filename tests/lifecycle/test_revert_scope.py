@@ -112,3 +112,35 @@ def test_side_effects_are_reported_without_secrets(sandbox: Sandbox, monkeypatch
     assert "outside the plan" in output
     assert SECRET not in output
     assert "previous-password" not in output
+
+
+def ignore(sandbox: Sandbox, path: str) -> None:
+    rule = f'[[ignore]]\ntype = "*"\npath = "{path}"\nreason = "intended"\n'
+    sandbox.settings = ScanSettings(undeclared="drift", ignore=parse_rules(rule))
+
+
+@pytest.mark.parametrize("observed", [True, False])
+@pytest.mark.parametrize("declared", [{}, {"Env": "a"}, {"Env": "a", "Owner": "a"}])
+def test_ignored_tag_survives(sandbox: Sandbox, declared: dict[str, str], observed: bool) -> None:
+    sqs = sandbox.client("sqs")
+    url = sqs.create_queue(QueueName="orders", tags=declared)["QueueUrl"]
+    tags = [{"Key": key, "Value": value} for key, value in declared.items()]
+    sandbox.record("Queue", "AWS::SQS::Queue", url, {"Tags": tags} if tags else {}, observed=observed)
+    sqs.tag_queue(QueueUrl=url, Tags={"Env": "b", "Owner": "b"})
+    ignore(sandbox, "Tags.Owner")
+    plan = sandbox.plan()
+    assert all({"Key": "Owner", "Value": "b"} in step.changes[0].recorded for step in plan.resources)
+    (result,) = sandbox.revert(plan)
+    assert (result.status, result.reason) == (RevertStatus.REVERTED, "")
+    assert sqs.list_queue_tags(QueueUrl=url)["Tags"] == {**declared, "Owner": "b"}
+    plan = sandbox.plan()
+    assert (plan.resources, plan.removals) == ((), ())
+
+
+def test_ignored_variable_survives_the_removal_of_its_environment(sandbox: Sandbox) -> None:
+    create_drifted_function(sandbox)
+    sandbox.record("Fn", "AWS::Lambda::Function", "fn", {"Timeout": 5}, uncaptured=["Environment"])
+    ignore(sandbox, "Environment.Variables.ADDED")
+    (result,) = sandbox.revert()
+    assert (result.status, result.reason) == (RevertStatus.REVERTED, "")
+    assert sandbox.read("Fn")["Environment"]["Variables"] == {"ADDED": "db2"}

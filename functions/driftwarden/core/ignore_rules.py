@@ -9,7 +9,17 @@ from datetime import date
 from fnmatch import fnmatchcase
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path, SeverityLevel, StackReport
+from driftwarden.core.ignored_values import keep_ignored
+from driftwarden.core.model import (
+    ABSENT,
+    Change,
+    Finding,
+    IgnoredChange,
+    Outcome,
+    Path,
+    SeverityLevel,
+    StackReport,
+)
 
 PATH_SEGMENT = re.compile(
     r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^"\\]|\\.)*)"|(\*))\]"""
@@ -49,6 +59,14 @@ class FileRule:
             return True  # Reports print a key with dots, such as a DNS name, without quotes.
         return len(path) >= len(self.path) and all(
             pattern in ("*", segment) for pattern, segment in zip(self.path, path, strict=False)
+        )
+
+    def reaches_into(self, change: Change) -> bool:
+        """Return whether the rule names a value inside a change that is reported as a whole."""
+        # Two masked values look equal, so the presence of a recorded value counts too.
+        return any(
+            keep_ignored(change.state, live, change.path, [self.path]) is not change.state
+            for live in (change.aws, ABSENT)
         )
 
     def has_expired(self, today: date) -> bool:
@@ -135,7 +153,7 @@ def _apply_to_report(
         matching = [rule for rule in rules if rule.matches_resource(report.ref.name, finding)]
         active: list[IgnoreRule] = []
         for rule in matching:
-            if not any(rule.covers(change.path) for change in finding.differences):
+            if not any(rule.covers(c.path) or rule.reaches_into(c) for c in finding.differences):
                 continue
             used.add(rule.number)
             if rule.has_expired(today):
@@ -174,6 +192,7 @@ def _apply_to_finding(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
         appeared=appeared,
         mismatches=mismatches,
         ignored=tuple(ignored),
+        protected_paths=tuple(r.path for r in rules if any(map(r.reaches_into, finding.differences))),
     )
 
 

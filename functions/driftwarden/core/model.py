@@ -320,6 +320,7 @@ class Finding:
             default explains.
         mismatches: Template mismatches that do not count as drift, because the scan is not strict.
         uncompared_paths: Child collections that could not be listed. The rest was compared.
+        protected_paths: Paths of the ignore rules that name a part of a change. A revert keeps that part.
         snapshot_changes: Changes detected only by comparison with a snapshot.
         deletion: Severity of the deletion, for a deleted resource.
         potential_severity: Potential severity of drift in what was not compared.
@@ -340,6 +341,7 @@ class Finding:
     mismatches: tuple[Change, ...] = ()
     uncompared_paths: tuple[Path, ...] = ()
     ignored: tuple[IgnoredChange, ...] = ()
+    protected_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
     snapshot_changes: tuple[SnapshotChange, ...] = ()
     deletion: Severity | None = field(default=None, compare=False)
     potential_severity: SeverityLevel | None = field(default=None, compare=False)

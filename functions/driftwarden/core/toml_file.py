@@ -37,7 +37,7 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: 
     """Validate TOML text as `read_toml` does. `source` names the text in error messages."""
     try:
         values = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
+    except (ValueError, RecursionError) as error:
         raise ConfigurationError(f"{source}: not valid TOML: {error}") from error
     try:
         return model.model_validate(values, context={"folder": folder})

@@ -13,6 +13,7 @@ from driftwarden.compare.siblings.detached import drop_detached
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import (
     ABSENT,
     Change,
@@ -186,6 +187,7 @@ class _ResourcePlanner:
         paths += [c.path for c in finding.changes if expected.get(str(c.path[0])) == MASK]
         self.unrecorded = [change.path for change in self.changes if change.path[0] not in recorded_keys]
         self.desired = build_desired(record, baseline, live, self.context, paths, self.ignored)
+        self._keep_protected_values()
         self.refused = self._exclude_blocked()
 
     def plan(self) -> ResolvedStep | RefusedResource | None:
@@ -217,6 +219,16 @@ class _ResourcePlanner:
             for path in self.desired.unrecoverable
             if get_nested_value(self.baseline.display_values, path) == MASK
         )
+
+    def _keep_protected_values(self) -> None:
+        desired = self.desired
+        for name in desired.drifted:
+            reverted, live = desired.values.get(name, ABSENT), self.live.get(name, ABSENT)
+            value = keep_ignored(reverted, live, (name,), self.finding.protected_paths)
+            if value is not reverted:
+                desired.values[name] = value
+            if value == live:
+                desired.drifted -= {name}
 
     def _exclude_blocked(self) -> dict[str, Blocker]:
         """Reset blocked properties to their live values and return the blockers by name."""
@@ -277,6 +289,8 @@ class _ResourcePlanner:
             yield f"{entry.path}: {UNVERIFIED_WARNING}"
 
     def _explain_empty_update(self) -> str:
+        if self.finding.protected_paths:
+            return f"ignore rules protect {', '.join(map(format_path, self.finding.protected_paths))}"
         if self.desired.left_alone:
             return (
                 "only values that the template does not declare differ, and without an observed baseline "
@@ -297,8 +311,10 @@ class _ResourcePlanner:
         return _build_refusal(self.finding, self.physical_id, kind, self._redact(reason), changes, left_alone)
 
     def _redact_changes(self, changes: Iterable[Change]) -> tuple[PlannedChange, ...]:
+        masked = map(self.baseline.redactor.redact_change, mask_changes(changes, self.baseline, self.record))
+        protected = self.finding.protected_paths
         return _build_entries(
-            map(self.baseline.redactor.redact_change, mask_changes(changes, self.baseline, self.record))
+            replace(c, state=keep_ignored(c.state, c.aws, c.path, protected)) for c in masked
         )
 
     def _is_ignored(self, path: Path) -> bool:

@@ -18,6 +18,7 @@ from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, Change, Finding, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import ResourceSelector
@@ -162,10 +163,11 @@ class _RemovalPlanner:
         self.live = live
         self.context = scanner.context
         self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
+        self.protected = finding.protected_paths
         self.comparison = compare(record, baseline.values, live, self.context)
 
     def plan(self, additions: Iterable[Addition]) -> ResolvedRemoval | None:
-        changes = [change for change in self._iter_undeclared() if not self._is_ignored(change.path)]
+        changes = list(self._exclude_ignored(self._iter_undeclared()))
         children = [addition for addition in additions if addition.change.aws is not ABSENT]
         if not changes and not children:
             return None
@@ -185,6 +187,16 @@ class _RemovalPlanner:
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedRemoval(removal=removal, edits=edits)
+
+    def _exclude_ignored(self, changes: Iterable[Change]) -> Iterator[Change]:
+        for change in changes:
+            if self._is_ignored(change.path):
+                continue
+            kept = keep_ignored(ABSENT, change.aws, change.path, self.protected)
+            if kept is ABSENT:
+                yield change
+            elif kept != change.aws:
+                yield replace(change, aws=_subtract(change.aws, kept))
 
     def _iter_undeclared(self) -> Iterator[Change]:
         """Yield undeclared values, including extra elements of lists that have no observed baseline."""

@@ -42,7 +42,10 @@ class WriteVerifier:
         old, new = (
             compare(self.record, self.baseline.values, live, self.context) for live in (self.before, after)
         )
-        remaining += [change for change in new.undeclared if change.path in self.removed]
+        if left := [change for change in new.undeclared if change.path in self.removed]:
+            # A removal leaves the parts that ignore rules protect.
+            kept = compare(self.record, self.baseline.values, self.desired, self.context).undeclared
+            remaining += [change for change in left if change not in kept]
 
         written = list_written_paths(self.record, self.before, self.desired)
         effects = find_side_effects(self.record, self.context, self.before, after, written)

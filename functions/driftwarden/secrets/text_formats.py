@@ -33,7 +33,7 @@ _WEBHOOK_PREFIX: Final = (
 _TEXT_PATTERNS: Final = {
     "://": (
         rf"(?i:{_WEBHOOK_PREFIX})/(?P<value>[\w@:%=/\-]{{16,1024}})",
-        rf"(?i:[/_](?:web)?hooks?)/(?:[\w\-]{{1,19}}/){{0,3}}{_TOKEN}",
+        rf"(?i:[/_](?:web)?hooks?(?:\.[\w.:\-]{{1,253}}+)?)/(?:[\w\-]{{1,19}}/){{0,3}}{_TOKEN}",
         rf"[?&](?:key|code|subscription-key)={_TOKEN}",
         rf"://{_TOKEN}:?@",
     ),

@@ -179,7 +179,7 @@ def iter_corrupted(value: Any, garbage: Any) -> Iterator[Any]:
 
 
 class TestCorruptObjects:
-    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, LEASE, INDEX])
+    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, f"{SNAPSHOT}.backup", LEASE, INDEX])
     def test_one_alert_a_working_scan_and_a_copy(self, stack: WatchedStack, key: str) -> None:
         edit(stack, Function=5)
         stack.objects[key] = b"{hunter2"
@@ -208,6 +208,31 @@ class TestCorruptObjects:
             stack.objects = {**objects, key: json.dumps(corrupted).encode()}
             assert not any(alert["over"] for alert in stack.scan()), corrupted
             assert stack.response.get("exitStatus") == 1, corrupted
+
+    def test_lost_backup_is_written_again(self, stack: WatchedStack) -> None:
+        del stack.objects[f"{SNAPSHOT}.backup"]
+        assert stack.scan() == []
+        assert stack.objects[f"{SNAPSHOT}.backup"] == stack.objects[SNAPSHOT]
+
+    @pytest.mark.parametrize("name", ["", "Other"])
+    def test_foreign_nested_stack_name_is_not_scanned(self, stack: WatchedStack, name: str) -> None:
+        stack.objects[HISTORY] = json.dumps(json.loads(stack.objects[HISTORY]) | {"nested": [name]}).encode()
+        assert get_kinds(stack.scan() + stack.scan()) == ["notice"]
+        assert stack.response["exitStatus"] == 0
+
+    @pytest.mark.parametrize("resources", [None, {"Child": 1}])
+    def test_unreadable_parent_does_not_prove_a_destroy(self, stack: WatchedStack, resources: Any) -> None:
+        child = STATE.replace("Shop", "Shop~Child")
+        stack.objects[child] = stack.objects[STATE].replace(b'"Shop"', b'"Shop~Child"')
+        edit(stack, Queue=5)
+        del stack.objects[child]
+        stack.objects[STATE] = json.dumps({"version": 8, "resources": resources}).encode()
+        assert get_kinds(stack.scan()) == ["incomplete", "failed"]
+
+    @pytest.mark.parametrize("character", [b"[", b"1"])
+    def test_ignore_file_beyond_the_parser_limits(self, stack: WatchedStack, character: bytes) -> None:
+        stack.objects[IGNORE_FILE] = b"ignore = " + character * 5000
+        assert get_kinds(edit(stack, Queue=5)) == ["drift"]
 
     def test_finding_stays_open_without_any_snapshot(self, stack: WatchedStack) -> None:
         edit(stack, Function=5, Queue=5)

@@ -19,6 +19,7 @@ TEXTS = (
     "https://events.pagerduty.com/integration/%s/enqueue",
     "https://api.telegram.org/bot123:%s/sendMessage",
     "https://chat.test/hooks/%s",
+    "https://hooks.chat.test/services/T01/%s",
     "https://fn.test/api?code=%s",
     "https://a.test/c?sv=1&sig=%s",
     "https://%s@sentry.test/1",

@@ -90,4 +90,6 @@ def _parse_history(body: bytes, stack: StackId) -> FindingHistory | None:
         finding.key == compute_finding_key(stack, finding.logical_id, finding.path)
         for finding in history.findings
     )
+    # The scanner scans every name in `nested`.
+    is_valid = is_valid and all(name.startswith(f"{stack.name}~") for name in history.nested)
     return history if is_valid and "findings" in history.model_fields_set else None

@@ -52,6 +52,8 @@ class SnapshotStore:
         self._before: StackSnapshot | None = None
         self._after: StackSnapshot | None = None
         self._scanned_ids: frozenset[str] = frozenset()
+        self._corrupt: dict[str, bytes] = {}
+        self._has_backup = False
         self._data_key = ""
         self.problem = ""
 
@@ -94,18 +96,19 @@ class SnapshotStore:
     def report_integrity(self, report: StackReport) -> StackReport:
         """Return the report with the snapshot's id. A corrupt snapshot is copied and reported."""
         report = replace(report, snapshot_id=self._after.id if self._after else "")
-        if self._primary or self._stored.body is None:
-            return report
-        key, prefix = build_snapshot_key(self._stack), build_corrupt_prefix(self._stack)
-        effect = (
-            "Its backup is used." if self._before else "Unrecorded values are captured again as they are now."
-        )
+        messages = [self._preserve(key, body) for key, body in self._corrupt.items()]
+        return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
+
+    def _preserve(self, key: str, body: bytes) -> str:
         try:
-            message = f"{preserve_corrupt(self._bucket, key, self._stored.body, prefix)} {effect}"
+            message = preserve_corrupt(self._bucket, key, body, build_corrupt_prefix(self._stack))
         except PublishError as error:
             # Without a copy, the object must not be overwritten.
-            message, self._after = str(error), None
-        return replace(report, corrupt_objects=(*report.corrupt_objects, message))
+            self._after = None
+            return str(error)
+        if self._before is None:
+            return f"{message} Unrecorded values are captured again as they are now."
+        return message if self._primary else f"{message} Its backup is used."
 
     def save(self) -> None:
         """Save the snapshot if it changed, merging with concurrent writers such as other shards.
@@ -117,7 +120,7 @@ class SnapshotStore:
         """
         before, after, etag = self._primary, self._after, self._stored.etag
         for _ in range(_MAX_ATTEMPTS):
-            if after is None or after == before:
+            if after is None or (after == before and self._has_backup):
                 return
             # The backup is written first, so that it is never older than the snapshot.
             body = after.to_json_bytes()
@@ -141,7 +144,15 @@ class SnapshotStore:
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         self._stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
         self._primary = parse_snapshot(self._stored.body)
-        self._before = self._primary or load_backup(self._bucket, self._stack)
+        backup_key = build_snapshot_backup_key(self._stack)
+        backup_body = get_versioned(self._bucket, backup_key).body
+        backup = self._primary if backup_body == self._stored.body else parse_snapshot(backup_body)
+        self._before, self._has_backup = self._primary or backup, backup is not None
+        copies = (
+            (build_snapshot_key(self._stack), self._stored.body, self._primary),
+            (backup_key, backup_body, backup),
+        )
+        self._corrupt = {key: body for key, body, parsed in copies if body is not None and parsed is None}
 
     def _hash_secret(self, value: bytes) -> str | None:
         return None if self._hasher is None else self._hasher(value)

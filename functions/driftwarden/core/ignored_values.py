@@ -1,0 +1,72 @@
+"""Keep the values that ignore rules name inside a larger change, such as one tag of a list."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, Path
+
+_NAME_FIELDS: Final = ("Key", "key", "TagKey", "Name", "name", "Id", "id", "Sid", "IndexName", "PolicyName")
+
+
+def keep_ignored(desired: Any, live: Any, path: Path, patterns: Iterable[Path]) -> Any:
+    """Return the `desired` value at `path`, with `live` values wherever a longer pattern matches.
+
+    Either value may be ABSENT. A pattern selects list elements by name, by live position or with `*`.
+    """
+    for pattern in patterns:
+        if len(pattern) > len(path) and all(p in ("*", s) for p, s in zip(pattern, path, strict=False)):
+            desired = _overlay(desired, live, pattern[len(path) :])
+    return desired
+
+
+def _overlay(desired: Any, live: Any, pattern: Path) -> Any:
+    if not pattern:
+        return live
+    sides = [side for side in (desired, live) if side is not ABSENT]
+    merged: Any
+    if all(isinstance(side, Mapping) for side in sides):
+        merged = _overlay_map({} if desired is ABSENT else desired, {} if live is ABSENT else live, pattern)
+    elif all(isinstance(side, list) for side in sides):
+        merged = _overlay_list([] if desired is ABSENT else desired, [] if live is ABSENT else live, pattern)
+    else:
+        return desired
+    return desired if merged == desired or (desired is ABSENT and not merged) else merged
+
+
+def _overlay_map(desired: Mapping[str, Any], live: Mapping[str, Any], pattern: Path) -> dict[str, Any]:
+    merged = dict(desired)
+    for key in {**desired, **live}:
+        if pattern[0] in ("*", key):
+            merged[key] = _overlay(desired.get(key, ABSENT), live.get(key, ABSENT), pattern[1:])
+    return {key: value for key, value in merged.items() if value is not ABSENT}
+
+
+def _overlay_list(desired: list[Any], live: list[Any], pattern: Path) -> list[Any]:
+    selector, rest = pattern[0], pattern[1:]
+    names = [_identify(item, rest) for item in desired]
+    merged = [
+        ABSENT if not rest and selector in ("*", str(name)) else item
+        for name, item in zip(names, desired, strict=True)
+    ]
+    for index, item in enumerate(live):
+        name = _identify(item, rest)
+        if selector not in ("*", index, str(name)):
+            continue
+        if name in names:
+            position = names.index(name)
+            merged[position], names[position] = _overlay(desired[position], item, rest), ABSENT
+        elif not rest:
+            merged.append(item)
+    merged = [item for item in merged if item is not ABSENT]
+    is_reordered = len(merged) == len(live) and all(item in merged for item in live)
+    return live if merged != desired and is_reordered else merged
+
+
+def _identify(element: Any, ignored: Path) -> Any:
+    """Return a list element's name or, if it has none, everything except its ignored field."""
+    if not isinstance(element, Mapping):
+        return element
+    name = next((element[field] for field in _NAME_FIELDS if field in element), None)
+    return name or {key: value for key, value in element.items() if key not in ignored[:1]}
