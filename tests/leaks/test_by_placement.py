@@ -93,6 +93,7 @@ def test_every_placement_would_show_without_masking(
     disable_redaction(monkeypatch, frozenset({"*"}))
     monkeypatch.setattr("driftwarden.scan.resource.mask_changes", skip_masking)
     monkeypatch.setattr("driftwarden.remediation.planner.mask_changes", skip_masking)
+    monkeypatch.setattr("driftwarden.secrets.physical_ids._has_secret_name", lambda _: False)
     counts = count_occurrences(collect_outputs(planted), PLACEMENTS.values())
     assert {name for name, value in PLACEMENTS.items() if not counts[value]} == set()
 
