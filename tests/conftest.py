@@ -7,8 +7,8 @@ import binascii
 import contextlib
 import gc
 import html
+import os
 import re
-import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import lru_cache
@@ -20,8 +20,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.scan.read import quotas, scheduler
-from tests.support.emulated import emulate_sooner
-from tests.support.once import work_out_once
+from tests.support.caches import install_botocore_caches, install_moto_caches
 
 BASE64_RUN = re.compile(r"[A-Za-z0-9+/_-]{8,}")
 JSON_ESCAPE = re.compile(r"\\(?:u([0-9a-fA-F]{4})|([\"\\\\/bfnrt']))")
@@ -30,7 +29,10 @@ READABLE = re.compile(r"[ -~]{6,}")
 DEPTH = 3
 
 
-work_out_once()
+install_botocore_caches()
+
+# moto reads this on import. Its default AMIs are slow to create, and no test uses them.
+os.environ["MOTO_EC2_LOAD_DEFAULT_AMIS"] = "false"
 
 # A loaded machine must not fail a property test.
 settings.register_profile("no-deadline", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -40,8 +42,7 @@ settings.load_profile("no-deadline")
 @pytest.hookimpl(trylast=True)
 def pytest_collection_finish() -> None:
     """Exclude long-lived objects from garbage collection, which saves a quarter of the run time."""
-    if "moto" in sys.modules:
-        emulate_sooner()
+    install_moto_caches()
     gc.collect()
     gc.freeze()
     gc.set_threshold(100_000, 50)

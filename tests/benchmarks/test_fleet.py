@@ -1,6 +1,6 @@
 """Measure concurrent scans of 1,000 stacks under the API quotas of one account.
 
-A proxy throttles the requests. Time is simulated (see `Clock`), so results do not depend on the machine. Set
+A proxy throttles the requests. Time is simulated, so results do not depend on the machine. Set
 FLEET_STACKS to change the number of stacks.
 """
 

@@ -1,0 +1,70 @@
+"""Share immutable botocore and moto data between the thousands of sessions that the tests create.
+
+Set DRIFTWARDEN_TEST_CACHES=0 to run without these caches. `.ci/run` does so for part of the suite.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable
+from functools import cache, lru_cache, partial
+from typing import Any
+
+import botocore.client
+import botocore.httpsession
+import botocore.loaders
+import botocore.regions
+import botocore.session
+
+ENABLED = os.environ.get("DRIFTWARDEN_TEST_CACHES") != "0"
+
+
+def install_botocore_caches() -> None:
+    """Cache the data loader, service models, endpoint rules and TLS contexts."""
+    if not ENABLED:
+        return
+    botocore.session.create_loader = cache(botocore.loaders.create_loader)
+    botocore.client.ServiceModel = _cache_by_identity(botocore.client.ServiceModel)
+    botocore.regions.EndpointProvider = _cache_by_identity(botocore.regions.EndpointProvider)
+    session_class = botocore.httpsession.URLLib3Session
+    session_class._get_ssl_context = _cache_tls_context(session_class._get_ssl_context)
+
+
+def install_moto_caches() -> None:
+    """Cache moto's URL tables and its SNS signing key, if the collected tests use moto."""
+    if not ENABLED or "moto" not in sys.modules:
+        return
+    from moto.core.base_backend import BaseBackend
+    from moto.sns.models import Subscription
+
+    backend_class: Any = BaseBackend
+    backend_class.urls = property(lru_cache(maxsize=32)(backend_class.urls.fget))
+    subscription_class: Any = Subscription
+    subscription_class.private_key = staticmethod(partial(subscription_class.private_key, None))
+
+
+def _cache_by_identity(create: Callable[..., Any]) -> Callable[..., Any]:
+    """Cache a constructor whose arguments are strings or unhashable data that the loader caches."""
+    entries: dict[tuple[Any, ...], tuple[Any, Any]] = {}
+
+    def get(*args: Any, **kwargs: Any) -> Any:
+        values = (*args, *kwargs.values())
+        key = tuple(value if isinstance(value, str) else id(value) for value in values)
+        if key not in entries:
+            # Keep the arguments alive, so that their ids are not reused.
+            entries[key] = create(*args, **kwargs), values
+        return entries[key][0]
+
+    return get
+
+
+def _cache_tls_context(create: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    contexts: dict[Any, Any] = {}
+
+    def get(session: Any) -> Any:
+        if not session._verify or session._verify not in contexts:
+            contexts[session._verify] = create(session)
+        return contexts[session._verify]
+
+    return get
