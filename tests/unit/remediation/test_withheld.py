@@ -262,7 +262,8 @@ def test_only_updates_and_state_records_are_written_with_a_writing_client() -> N
         for module in PACKAGE_ROOT.rglob("*.py")
         if "clients.single_attempt_client(" in module.read_text(encoding="utf-8")
     }
-    assert users == {"remediation/update.py", "state/bucket.py"}
+    # scan_now.py only starts a fleet's state machine, and sends no resource values.
+    assert users == {"cli/commands/scan_now.py", "remediation/update.py", "state/bucket.py"}
 
 
 def test_cloud_control_writes_only_with_update_resource() -> None:
