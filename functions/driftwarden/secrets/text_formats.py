@@ -60,6 +60,11 @@ _TEXT_PATTERNS: Final = {
         rf"Value \((?P<value>[^()]{{1,4096}}+)\) for parameter {_NAME}",
         rf"(?i)\b(?:name|key){_QUOTE}: ?{_QUOTE}{_NAME}{_QUOTE}, ?{_QUOTE}value{_QUOTE}: ?{_QUOTED_VALUE}",
     ),
+    ": ": (
+        # YAML that an error message quotes. A long run of letters and digits is not a name or a sentence.
+        rf"(?<![\w.:/\-]){_NAME}: ['\"]?(?=[\w+/\-]{{0,32}}?[A-Za-z0-9]{{16}})(?=[^\s\d]{{0,64}}+\d)"
+        r"(?P<value>[\w+/=\-]{16,512}+)(?!:)",
+    ),
     " ": (
         # In prose, only a word with both letters and digits is taken for a value.
         r"(?<![A-Za-z0-9.])(?i:password|passphrase|api[_ ]?key|token)(?:: ['\"]?| ['\"])"

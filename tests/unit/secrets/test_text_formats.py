@@ -103,3 +103,9 @@ def test_ordinary_text_stays_readable(text: str) -> None:
 
 def test_deeply_nested_json_is_treated_as_text() -> None:
     assert parse_json_document("[" * 200_000) is ABSENT
+
+
+@pytest.mark.parametrize("text", ["Invalid document near client_secret: %s (line 3)", "bad\\n  secret: '%s'"])
+def test_yaml_in_an_error_message_is_masked(text: str) -> None:
+    assert Redactor().redact_text(text % "Zq7c41be09d3f5a8x2") == text % "***"
+    assert Redactor().redact_text(text % "prod/orders-db-2") == text % "prod/orders-db-2"
