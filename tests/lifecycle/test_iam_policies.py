@@ -75,6 +75,7 @@ class TestInlinePolicy:
         assert self.sandbox.plan().resources == ()
 
     def test_rename_is_refused(self) -> None:
+        del self.recorded["PolicyName"]  # A declared name that equals the live one would not be drift.
         observed = {**self.sandbox.read("Access"), "PolicyName": "other"}
         self.sandbox.record(
             "Access", "AWS::IAM::Policy", "access:one", self.recorded, observedProperties=observed

@@ -164,3 +164,8 @@ def test_dual_layer_key_that_cdkd_does_not_capture_is_compared(declared: str, *,
         return {"EncryptionConfiguration": {"EncryptionType": "KMS_DSSE", **named}}
 
     assert bool(Deployed("ECR::Repository", build(declared)).scan(build(""), build("1"))[0]) == alerts
+
+
+def test_removal_of_the_undeclared_default_egress_rule_is_reported() -> None:
+    capture = {"SecurityGroupEgress": [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]}
+    assert Deployed("EC2::SecurityGroup", {}).scan(capture, {"SecurityGroupEgress": []})[0] == set(capture)
