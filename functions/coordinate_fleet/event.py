@@ -39,7 +39,7 @@ class FleetEvent(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
 
-    step: Literal["discover", "sumUp"]
+    step: Literal["discover", "summarize"]
     run: str = Field(pattern=r"^[\w-]{1,80}$")
     started: str
     fleet: dict[str, Any]

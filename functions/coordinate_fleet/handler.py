@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Discover a fleet's stacks (step `discover`) or summarize their scans (step `sumUp`)."""
+    """Discover a fleet's stacks (step `discover`) or summarize their scans (step `summarize`)."""
     return run_with_redaction(lambda: _dispatch(event))
 
 

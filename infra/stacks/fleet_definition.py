@@ -47,9 +47,9 @@ def build_fleet_definition(props: FleetMachineProps) -> dict[str, Any]:
                 "ResultPath": "$.discovered",
                 "Next": "Any?",
             },
-            "Any?": build_choice("$.discovered.found", {"NumericGreaterThan": 0}, "Scan", "SumUp"),
-            "Scan": {**_build_scan_map(props), "ResultPath": None, "Next": "SumUp"},
-            "SumUp": {**_build_coordinator_task(props, "sumUp", ("totals", "report")), "End": True},
+            "Any?": build_choice("$.discovered.found", {"NumericGreaterThan": 0}, "Scan", "Summarize"),
+            "Scan": {**_build_scan_map(props), "ResultPath": None, "Next": "Summarize"},
+            "Summarize": {**_build_coordinator_task(props, "summarize", ("totals", "report")), "End": True},
         },
     }
 

@@ -49,7 +49,7 @@ class Account:
         self.calls.clear()
         self.monkeypatch.setattr("sys.stdin", io.StringIO(stdin))
         result = invoke_cli(self.capsys, "drift", *arguments)
-        assert SECRET not in result.said
+        assert SECRET not in result.output
         return result
 
     @property

@@ -44,7 +44,7 @@ def test_matching_secret_is_clean(account: Account, reference: str) -> None:
     result = account.drift("--verbose")
     assert result.status == 0
     assert "✓" in result.out
-    assert "Variables" not in result.said
+    assert "Variables" not in result.output
 
 
 @pytest.mark.parametrize("recorded", [REFERENCE, "***"])
@@ -55,7 +55,7 @@ def test_unidentified_value_is_masked_drift(account: Account, recorded: str) -> 
     assert result.reports[0]["drifted"][0]["changes"] == [
         {"path": "Variables.db", "stateValue": recorded, "awsValue": "***"}
     ]
-    assert STALE not in result.said + account.drift().said
+    assert STALE not in result.output + account.drift().output
 
 
 @pytest.mark.parametrize("recorded", [REFERENCE, "***"])
@@ -65,7 +65,7 @@ def test_accept_refuses_the_secret_and_accepts_the_rest(account: Account, record
         result = account.drift("--accept", flag)
         assert result.status == 0
         assert "Variables.db: NOT accepted" in result.out
-        assert STALE not in result.said
+        assert STALE not in result.output
     assert get_state()["resources"]["Stage"]["observedProperties"] == row["properties"] | {
         "Description": "edited"
     }
@@ -141,7 +141,7 @@ def test_revert_explains_a_mask_without_advising_removal(
     result = account.drift("--revert", "-y", *arguments)
     assert (result.status, account.writes) == (0, [])
     assert "recorded as a mask" in result.out
-    assert "--remove-undeclared" not in result.said
+    assert "--remove-undeclared" not in result.output
 
 
 @pytest.mark.parametrize("live", [{"mode": "a"}, {}], ids=["value removed", "block removed"])

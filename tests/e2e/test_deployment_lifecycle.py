@@ -38,7 +38,7 @@ class Terminal:
     def run_cli(self, *arguments: str) -> CliResult:
         with self.emulator.as_environment():
             result = invoke_cli_without_capsys(*arguments)
-        assert DATABASE_PASSWORD not in result.said
+        assert DATABASE_PASSWORD not in result.output
         return result
 
     def deploy(self, stack: str, extra_tables: str = "") -> str:

@@ -56,7 +56,7 @@ def receive_alert(gate: GateDriver, stack: str, kind: str) -> str:
 
 def run(gate: GateDriver, text: str, word: str, *extra: str, status: int = 0) -> str:
     result = gate.run_cli(*find_command(text, word), *extra)
-    assert result.status == status, result.said
+    assert result.status == status, result.output
     return result.out
 
 

@@ -67,12 +67,12 @@ def test_faulted_revert_is_reported_and_can_be_rerun(
     harness.proxy.set_plan(inject_at(KINDS[kind], number, matches=is_write))
     result = run("drift", stack, "--revert", "--yes", "--concurrency", "1")
     assert len(harness.proxy.faulted) == 1
-    assert "Traceback" not in result.said
-    assert "internal error" not in result.said
+    assert "Traceback" not in result.output
+    assert "internal error" not in result.output
     assert get_visibility_timeouts(harness, stack) <= {"60", "77"}
     assert harness.load_state(stack) == before
     assert (result.status == 0) <= (get_visibility_timeouts(harness, stack) == {"60"})
-    assert kind == "expired credentials" or result.status == 0 or reports_unknown_outcome(result.said)
+    assert kind == "expired credentials" or result.status == 0 or reports_unknown_outcome(result.output)
     harness.proxy.set_plan()
     harness.expire_lock(stack)
     assert run("drift", stack, "--revert", "--yes").status == 0
@@ -94,8 +94,8 @@ def test_faulted_accept_keeps_state_valid_and_can_be_rerun(
     harness.proxy.set_plan(inject_at(KINDS[kind], number, matches=is_write))
     result = run("drift", stack, "--accept", "--yes")
     assert len(harness.proxy.faulted) == 1
-    assert "Traceback" not in result.said
-    assert "internal error" not in result.said
+    assert "Traceback" not in result.output
+    assert "internal error" not in result.output
     state = harness.load_state(stack)
     assert (state["stackName"], state["region"]) == (stack, REGION)
     assert len({row["properties"]["VisibilityTimeout"] for row in state["resources"].values()}) == 1
@@ -112,7 +112,7 @@ def test_unreadable_resource_is_not_reverted(kind: str, stack: str, harness: Fau
         lambda exchange: KINDS[kind] if exchange.operation == "GetQueueAttributes" else None
     )
     result = run("drift", stack, "--revert", "--yes")
-    assert "Traceback" not in result.said
-    assert "NOT a clean" in result.said
+    assert "Traceback" not in result.output
+    assert "NOT a clean" in result.output
     assert "sqs:SetQueueAttributes" not in harness.proxy.seen
     assert get_visibility_timeouts(harness, stack) == {"77"}

@@ -43,11 +43,11 @@ def test_addition_is_in_every_output_without_the_secret_of_another_resource(
 
     assert shop.scan("Orders")["exitStatus"] == 1
     (alert,) = world.alerts()
-    outputs = {name: drift("--format", name).said for name in ("text", "json", *FORMATS)}
+    outputs = {name: drift("--format", name).output for name in ("text", "json", *FORMATS)}
     outputs["alert"] = alert["Message"]
-    outputs["why"] = drift("--why", "Orders").said
-    outputs["plan"] = drift("--revert", "--remove-undeclared", "--dry-run").said
-    outputs["accept"] = drift("--accept", "--only", "Orders", "-y").said
+    outputs["why"] = drift("--why", "Orders").output
+    outputs["plan"] = drift("--revert", "--remove-undeclared", "--dry-run").output
+    outputs["accept"] = drift("--accept", "--only", "Orders", "-y").output
     assert [name for name, text in outputs.items() if "QueuePolicy" not in text] == []
     assert shop.scan()["exitStatus"] == 0
     for bucket in ("state", "reports"):

@@ -119,7 +119,7 @@ class FleetHarness:
         assert len(lines) == discovery["found"]
         for number, line in enumerate(lines):
             self.world.invoke(json.loads(line), request_id=f"run-{self._runs}-{number}")
-        return self.run_step("sumUp")
+        return self.run_step("summarize")
 
 
 def build_state_key(stack: str) -> str:
@@ -235,7 +235,7 @@ def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:
 def test_unscanned_stack_is_not_reported_as_clean(fleet: FleetHarness) -> None:
     fleet.deploy(ACCOUNTS[0], "Shop")
     fleet.run_step("discover")
-    (row,) = fleet.world.report(fleet.run_step("sumUp")["report"])["stacks"]
+    (row,) = fleet.world.report(fleet.run_step("summarize")["report"])["stacks"]
     assert row["problem"] == "The stack has no scan report yet."
 
 
@@ -355,7 +355,7 @@ class TestDigest:
             patched.setattr("coordinate_fleet.digest.publish_to_owner", _fail_publish)
             with pytest.raises(PublishError, match="not today"):
                 fleet.run()
-        fleet.run_step("sumUp")
+        fleet.run_step("summarize")
         assert self.receive_digests(fleet).keys() == {"platform", "shop"}
 
 
@@ -390,7 +390,7 @@ def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: 
 
     monkeypatch.setattr(StateStore, "list_stacks", refuses)
     fleet.run_step("discover")
-    fleet.run_step("sumUp")
+    fleet.run_step("summarize")
     world = fleet.world
     everything = [*(world.body(item) for item in world.stored()), json.dumps(world.alerts()), world.log()]
     assert "denied to" in everything[-2]

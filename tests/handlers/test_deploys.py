@@ -181,7 +181,7 @@ def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
         shop.write_state()
         report = shop.scan()
     assert get_changes(report) == {"Worker.Handler": ("***", "***")}
-    output = drift("--strict", "--revert", "-y").said + drift("--accept", "-y").said
+    output = drift("--strict", "--revert", "-y").output + drift("--accept", "-y").output
     assert shop.functions.get_function_configuration(FunctionName="worker")["Handler"] == f"b{CANARY}"
     assert get_changes(shop.scan()) == {}
     accepted = world.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"].read().decode()

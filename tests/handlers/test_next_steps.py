@@ -39,7 +39,7 @@ def test_command_of_each_finding_ends_only_that_finding(action: str, world: Any,
     for row in view.rows:
         result = invoke(*find_command(row.next_step, action), "--yes")
         remaining.remove(f"Orders.{row.path}")
-        assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.said
+        assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.output
 
 
 def test_revert_keeps_undeclared_values_that_the_scanner_ignores(world: Any, queue: ShopStack) -> None:
@@ -82,7 +82,7 @@ def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None
     queue.rows = {"Table": {"resourceType": "AWS::DynamoDB::Table", "physicalId": "gone", "properties": {}}}
     queue.write_state()
     results = (run("explain", "Shop", "Table"), drift("--revert", "-y"), drift("--accept", "-y"))
-    for text in (scan_for_email(queue), *(result.said for result in results)):
+    for text in (scan_for_email(queue), *(result.output for result in results)):
         assert all(
             part in text for part in ("cdkd orphan Shop/", "RestoreTableFromBackup", "does not come back")
         )
@@ -112,7 +112,7 @@ def test_id_built_from_an_unknown_secret_is_masked(declared: str, world: Any, qu
     assert "Physical id: ***" in email
     reports = [world.body(key) for key in world.stored() if key.startswith("reports/")]
     assert reports
-    for text in (email, *reports, run("explain", "Shop", "Orders").said, drift("--json").said):
+    for text in (email, *reports, run("explain", "Shop", "Orders").output, drift("--json").output):
         assert "rotated" not in text
 
 
@@ -123,13 +123,13 @@ def test_cdk_hash_is_optional_unless_ambiguous(queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     assert "VisibilityTimeout" in run("explain", "Shop", "Orders").out
     unselected = drift("--only", "Orders:Tags")
-    assert "nothing differs at Orders4A7E3555:Tags" in unselected.said
-    assert "no drift detected" not in unselected.said
+    assert "nothing differs at Orders4A7E3555:Tags" in unselected.output
+    assert "no drift detected" not in unselected.output
     assert "1 reverted" in drift("--only", "Orders:VisibilityTimeout", "--revert", "-y").out
     queue.rows["Orders11112222"] = row
     queue.write_state()
     for result in (run("explain", "Shop", "Orders"), drift("--only", "Orders")):
-        assert (result.status, "Orders11112222, Orders4A7E3555" in result.said) == (1, True)
+        assert (result.status, "Orders11112222, Orders4A7E3555" in result.output) == (1, True)
     queue.rows["Orders"] = row
     queue.write_state()
     assert drift("--only", "Orders").status == 0

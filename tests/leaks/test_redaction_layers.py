@@ -131,48 +131,44 @@ OUTCOME_SITES = (
 )
 APPROVAL_SITE = "request_approval/events.py:build_approval_request"
 CHANNELS = {
-    "the command line, for people": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
-    "the command line, in JSON": OutputChannel(
-        invoke_drift("--json"), ("cli/console.py:ConsoleOutput.print_reports",)
-    ),
+    "cli-text": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
+    "cli-json": OutputChannel(invoke_drift("--json"), ("cli/console.py:ConsoleOutput.print_reports",)),
     **{
-        f"the command line, as {name}": OutputChannel(
+        f"cli-format-{name}": OutputChannel(
             invoke_drift("--format", name, "--undeclared", "report"),
             ("cli/commands/detect.py:_write_reports", "cli/console.py:ConsoleOutput.print_reports"),
         )
         for name in FORMATS
     },
-    "a rehearsed plan": OutputChannel(invoke_drift("--revert", "--dry-run"), (PRINT_SITE, *PLAN_SITES)),
-    "accepting": OutputChannel(
+    "cli-dry-run": OutputChannel(invoke_drift("--revert", "--dry-run"), (PRINT_SITE, *PLAN_SITES)),
+    "cli-accept": OutputChannel(
         invoke_drift("--accept", "--yes"), (PRINT_SITE, "remediation/accept.py:_iter_changes", *PLAN_SITES)
     ),
-    "reverting": OutputChannel(
+    "cli-revert": OutputChannel(
         invoke_drift("--revert", "--yes"),
         (PRINT_SITE, "remediation/revert_worker.py:RevertWorker._redact", *PLAN_SITES),
     ),
-    "an error on the command line": OutputChannel(
+    "cli-error": OutputChannel(
         invoke_drift(), (PRINT_SITE,), prepare=fail_operation("GetObject", UNRESOLVED)
     ),
-    "what libraries log on the command line": OutputChannel(
+    "cli-library-log": OutputChannel(
         invoke_drift("--json"), ("cli/console.py:_RedactingFormatter.format",), (), log_secret_from_library
     ),
-    "a live value, read": OutputChannel(
+    "cli-read": OutputChannel(
         Invocation(lambda harness: {"read": harness.run_cli("read", STACK, "Spelled0")}),
         ("cli/console.py:ConsoleOutput.print_json",),
         ("secrets/mask_changes.py:_redact_value",),
     ),
-    "the stored report": OutputChannel(invoke_scanner("s3 "), (REPORT_SITE,)),
-    "the alert by mail": OutputChannel(invoke_scanner("scan: email"), (REPORT_SITE,)),
-    "the alert for programs": OutputChannel(
-        invoke_scanner("scan: sqs", "scan: https", "scan: lambda"), (REPORT_SITE,)
-    ),
-    "the stored report of a crash": OutputChannel(
+    "stored-report": OutputChannel(invoke_scanner("s3 "), (REPORT_SITE,)),
+    "alert-email": OutputChannel(invoke_scanner("scan: email"), (REPORT_SITE,)),
+    "alert-json": OutputChannel(invoke_scanner("scan: sqs", "scan: https", "scan: lambda"), (REPORT_SITE,)),
+    "stored-failure-report": OutputChannel(
         invoke_scanner("s3 "),
         ("reports/builder.py:build_failure_report",),
         (),
         fail_operation("GetCallerIdentity", UNRESOLVED),
     ),
-    "what could not be delivered": OutputChannel(
+    "delivery-error": OutputChannel(
         invoke_scanner("scan: log", "scan: answer"),
         (
             "notifications/publisher.py:ReportPublisher._record_error",
@@ -181,29 +177,29 @@ CHANNELS = {
         ),
         prepare=fail_operation("Publish", RESOLVED),
     ),
-    "the log of a function": OutputChannel(
+    "lambda-log": OutputChannel(
         invoke_scanner("scan: log"),
         ("runtime/function.py:RedactingFormatter.serialize",),
         (),
         log_secret_from_library,
     ),
-    "the plan of the gate": OutputChannel(
+    "stored-plan": OutputChannel(
         invoke_gate("s3 plans/", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES), ()
     ),
-    "the mail that asks for approval": OutputChannel(
+    "approval-email": OutputChannel(
         invoke_gate("requestApproval: email", until="notifyWaiting"),
         (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE),
         (),
     ),
-    "the stored approval": OutputChannel(
+    "stored-approval": OutputChannel(
         invoke_gate("s3 approvals/", until="notifyWaiting"), (APPROVAL_SITE,), ()
     ),
-    "the stored decision": OutputChannel(
+    "stored-decision": OutputChannel(
         invoke_gate("s3 decisions/", until="notifyWaiting"),
         ("record_decision/inputs.py:DecisionInput.to_request",),
         (),
     ),
-    "the stored results": OutputChannel(
+    "stored-results": OutputChannel(
         invoke_gate("s3 results/", until="execute"),
         (
             "remediation/revert_worker.py:RevertWorker._redact",
@@ -212,18 +208,18 @@ CHANNELS = {
         (),
         fail_operation("UpdateResource", RESOLVED),
     ),
-    "the stored outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),
-    "the mail that tells the end": OutputChannel(
+    "stored-outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),
+    "outcome-email": OutputChannel(
         invoke_gate("notifyOutcome: email", "notifyFailure: email"), OUTCOME_SITES, ()
     ),
-    "the end for programs": OutputChannel(
+    "outcome-json": OutputChannel(
         invoke_gate("notifyOutcome: default", "notifyFailure: default"), OUTCOME_SITES, ()
     ),
-    "the mail that tells of a stop": OutputChannel(invoke_gate("notifyStopped: email"), OUTCOME_SITES, ()),
-    "the mail that reminds of a question": OutputChannel(
+    "stopped-email": OutputChannel(invoke_gate("notifyStopped: email"), OUTCOME_SITES, ()),
+    "reminder-email": OutputChannel(
         invoke_gate("remind: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
     ),
-    "the mail that tells what a run waits for": OutputChannel(
+    "waiting-email": OutputChannel(
         invoke_gate("notifyWaiting: email", until="notifyWaiting"),
         ("request_approval/events.py:format_execution_error",),
         (),
@@ -259,28 +255,30 @@ def capture_outputs(
 ) -> CaptureOutputs:
     """Return a function that captures a channel's outputs with the given sites disabled."""
 
-    def capture(way: OutputChannel, disabled_sites: tuple[str, ...]) -> Outputs:
-        run = way.run.execute, way.prepare, disabled_sites
+    def capture(channel: OutputChannel, disabled_sites: tuple[str, ...]) -> Outputs:
+        run = channel.run.execute, channel.prepare, disabled_sites
         if run not in output_cache:
-            way.prepare(planted, monkeypatch)
+            channel.prepare(planted, monkeypatch)
             disable_redaction(monkeypatch, frozenset(disabled_sites))
-            output_cache[run] = way.run.execute(planted)
+            output_cache[run] = channel.run.execute(planted)
         return {
-            name: text for name, text in output_cache[run].items() if name.startswith(way.run.output_prefixes)
+            name: text
+            for name, text in output_cache[run].items()
+            if name.startswith(channel.run.output_prefixes)
         }
 
     return capture
 
 
-@pytest.mark.parametrize("way", CHANNELS.values(), ids=CHANNELS)
+@pytest.mark.parametrize("channel", CHANNELS.values(), ids=CHANNELS)
 class TestOutputChannels:
     def test_channel_redacts_independently(
-        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:
-        assert_no_leaks(capture_outputs(way, way.upstream_sites))
+        assert_no_leaks(capture_outputs(channel, channel.upstream_sites))
 
     def test_leak_is_detected_without_channel_redaction(
-        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:
         with pytest.raises(AssertionError, match=CANARY_MARKER):
-            assert_no_leaks(capture_outputs(way, (*way.upstream_sites, *way.sites)))
+            assert_no_leaks(capture_outputs(channel, (*channel.upstream_sites, *channel.sites)))

@@ -16,7 +16,7 @@ from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef, StackS
 from driftwarden.reports.stack import serialize_change
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
-from driftwarden.scan.expected import ExpectationBuilder, explain_expectation
+from driftwarden.scan.expected import ExpectedStateBuilder, explain_expectation
 from driftwarden.secrets import (
     OfflineResolver,
     ResolvedBaseline,
@@ -96,7 +96,7 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         stack=state.ref.name,
         siblings=state.records,
     )
-    expected = ExpectationBuilder(
+    expected = ExpectedStateBuilder(
         live=live,
         context=context,
         resolve=lambda variant: resolve_baseline(variant, state, resolver),

@@ -24,7 +24,7 @@ from driftwarden.secrets import ResolvedBaseline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Expectation:
+class ExpectedState:
     """What a resource is compared against. Contains secrets.
 
     Attributes:
@@ -44,7 +44,7 @@ class Expectation:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ExpectationBuilder:
+class ExpectedStateBuilder:
     """Builds the expectation for one read of a resource. `resolve` resolves a record's references."""
 
     live: Properties = field(repr=False)
@@ -52,9 +52,9 @@ class ExpectationBuilder:
     resolve: Callable[[ResourceState], ResolvedBaseline]
     strict: bool
 
-    def build(self, record: ResourceState, baseline: ResolvedBaseline) -> Expectation:
+    def build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
         """Let accepted values override the template, and the template override the capture."""
-        captured = Expectation(record=record, baseline=baseline)
+        captured = ExpectedState(record=record, baseline=baseline)
         if record.observed is None:
             return captured
         attached = drop_detached(record, baseline.values, self.live, self.context) if self.strict else record
@@ -70,7 +70,7 @@ class ExpectationBuilder:
         paths = [path for path in self._locate(record, contradicted) if not overlaps(path, accepted)]
         return self._apply_template(expected, template, paths) if paths else expected
 
-    def _apply_acceptances(self, captured: Expectation, contradicted: list[Path]) -> Expectation:
+    def _apply_acceptances(self, captured: ExpectedState, contradicted: list[Path]) -> ExpectedState:
         record, observed = captured.record, captured.record.baseline
         for acceptance in record.acceptances:
             path = acceptance.path
@@ -84,7 +84,9 @@ class ExpectationBuilder:
                 observed = replace_value(observed, path, acceptance.value)
         return captured if observed == record.observed else self._expect(replace(record, observed=observed))
 
-    def _apply_template(self, captured: Expectation, template: Properties, paths: list[Path]) -> Expectation:
+    def _apply_template(
+        self, captured: ExpectedState, template: Properties, paths: list[Path]
+    ) -> ExpectedState:
         drift = [change.path for change in self._compare(captured)]
         differing = find_contradictions(captured.record, template, self.live, self.context)
         moved = [path for path in paths if overlaps(path, drift)]
@@ -104,24 +106,24 @@ class ExpectationBuilder:
         located = dict.fromkeys(locate_in_both(path, template, record.baseline) for path in paths)
         return [path for path in located if not is_within(path[:-1], located)]
 
-    def _substitute(self, captured: Expectation, paths: list[Path]) -> Expectation:
+    def _substitute(self, captured: ExpectedState, paths: list[Path]) -> ExpectedState:
         record, observed = captured.record, captured.record.baseline
         template = align_template(record, record.properties, observed)
         for path in paths:
             observed = replace_value(observed, path, get_value(template, path))
         return self._expect(replace(record, observed=observed, template_paths=tuple(paths)))
 
-    def _expect(self, record: ResourceState) -> Expectation:
-        return Expectation(record=record, baseline=self.resolve(record))
+    def _expect(self, record: ResourceState) -> ExpectedState:
+        return ExpectedState(record=record, baseline=self.resolve(record))
 
-    def _compare(self, expected: Expectation) -> tuple[Change, ...]:
+    def _compare(self, expected: ExpectedState) -> tuple[Change, ...]:
         return compare(expected.record, expected.baseline.values, self.live, self.context).changes
 
 
 def explain_expectation(
     record: ResourceState, differences: Sequence[Change], traces: Iterable[RuleTrace]
 ) -> list[RuleTrace]:
-    """Extend `traces` for the paths at which `Expectation.record` does not follow cdkd's capture."""
+    """Extend `traces` for the paths at which `ExpectedState.record` does not follow cdkd's capture."""
     differing = [change.path for change in differences]
     rules = {
         path: "The live value differs from both the template and the value that cdkd captured."

@@ -31,7 +31,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.additions import AdditionScan
-from driftwarden.scan.expected import ExpectationBuilder
+from driftwarden.scan.expected import ExpectedStateBuilder
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
@@ -181,7 +181,7 @@ class ResourceScanner:
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
         register_live_secrets(live, record, resolved)
-        expected = ExpectationBuilder(
+        expected = ExpectedStateBuilder(
             live=live,
             context=self.context,
             resolve=lambda variant: resolve_baseline(variant, self.state, self.resolver),

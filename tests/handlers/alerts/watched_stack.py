@@ -96,7 +96,7 @@ class WatchedStack(MemoryAws):
 
     def accept(self, name: str) -> None:
         result = invoke_cli_without_capsys("drift", "Shop", "--strict", "--accept", "--only", name, "-y")
-        assert result.status == 0, result.said
+        assert result.status == 0, result.output
 
     def revert(self, name: str, value: int) -> None:
         """Restore a value and update the history, as the approval gate does."""

@@ -38,7 +38,7 @@ def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner)
     assert shop.secrets == [secret["ARN"], f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/shop/token"]
     assert shop.secret_kms_key_arns == [key["Arn"]]
     assert other.model_dump(exclude_unset=True) == {"name": "Shopping", "region": "eu-west-1"}
-    assert SECRET not in CONFIG.read_text() + result.said
+    assert SECRET not in CONFIG.read_text() + result.output
 
 
 def test_records_the_key_of_the_state_bucket(run: CliRunner) -> None:

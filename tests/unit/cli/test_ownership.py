@@ -152,7 +152,7 @@ def test_element_of_another_stack_is_quiet_and_survives_a_revert(
     assert "2222" in drifted
     assert "5432" not in drifted
     result = run(*REVERT)
-    assert result.status == 0, result.said
+    assert result.status == 0, result.output
     assert parent.read() == expected
 
 
@@ -228,7 +228,7 @@ def test_account_wide_conflict_is_named_and_not_reverted(run: CliRunner) -> None
     gateway.update_account(
         patchOperations=[{"op": "replace", "path": "/cloudwatchRoleArn", "value": f"{role}Billing"}]
     )
-    assert "conflict with stack Billing" in run("drift", "Shop").said
+    assert "conflict with stack Billing" in run("drift", "Shop").output
     assert "stack Billing declares the live value" in run(*REVERT).out
     assert gateway.get_account()["cloudwatchRoleArn"] == f"{role}Billing"
 

@@ -9,7 +9,7 @@ from typing import Any
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.remediation.desired import build_desired
-from driftwarden.scan.expected import ExpectationBuilder
+from driftwarden.scan.expected import ExpectedStateBuilder
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
@@ -49,7 +49,7 @@ class Deployed:
         )
         context = ComparisonContext(region=REGION, account_id=ACCOUNT, stack="Shop", siblings=records)
         resolve = partial(resolve_baseline, state=state, resolver=OfflineResolver())
-        expected = ExpectationBuilder(live=live, context=context, resolve=resolve, strict=True).build(
+        expected = ExpectedStateBuilder(live=live, context=context, resolve=resolve, strict=True).build(
             record, resolve(record)
         )
         result = compare(expected.record, expected.baseline.values, live, context)

@@ -15,7 +15,6 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import Controller, accept_if
@@ -28,6 +27,7 @@ from driftwarden.resources.spec.siblings import (
     collect_identifiers,
     list_or_empty,
 )
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Prop, Write
 
 
@@ -75,7 +75,7 @@ def _is_declared_action(action: Child, read: ChildRead) -> bool:
 
 
 _TARGET = {name: f"{{props.{name}}}" for name in ("ServiceNamespace", "ResourceId", "ScalableDimension")}
-_TARGET_ARNS = (regional_arn("application-autoscaling", "scalable-target/*"),)
+_TARGET_ARNS = (build_arn_template("application-autoscaling", "scalable-target/*"),)
 _TARGET_CHILDREN = (
     ChildCollection(
         name="ScalingPolicies",

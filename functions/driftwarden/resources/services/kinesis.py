@@ -9,12 +9,12 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.children import (
     DeclaredBy,
     ParentType,
-    regional_arn,
-    resource_policy_collection,
+    build_policy_collection,
 )
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import (
     Call,
     CustomWrite,
@@ -105,9 +105,9 @@ def _flatten_metrics(monitoring: list[dict[str, Any]]) -> list[str]:
     return [metric for entry in monitoring for metric in entry.get("ShardLevelMetrics", [])]
 
 
-_STREAM_ARN = regional_arn("kinesis", "stream/{name}")
+_STREAM_ARN = build_arn_template("kinesis", "stream/{name}")
 _STREAM_CHILDREN = (
-    resource_policy_collection(
+    build_policy_collection(
         "ResourcePolicy",
         Call("GetResourcePolicy", {"ResourceARN": _STREAM_ARN}),
         field="Policy",

@@ -15,11 +15,11 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
 
 _NOT_FOUND = ("NotFoundException",)
@@ -90,7 +90,7 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
     return is_service_role or (":assumed-role/" in grantee and any(key.startswith("aws:") for key in context))
 
 
-_KEY_ARN = regional_arn("kms", "key/{name}")
+_KEY_ARN = build_arn_template("kms", "key/{name}")
 _KEY_CHILDREN = (
     ChildCollection(
         name="Grants",

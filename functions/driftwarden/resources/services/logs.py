@@ -13,7 +13,6 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
@@ -98,7 +97,10 @@ def _get_filter_names(record: ResourceState) -> list[str]:
 
 
 _FILTER = {"logGroupName": "{id}", "filterName": "{child.filterName}"}
-_LOG_GROUP_ARNS = (regional_arn("logs", "log-group:{id}"), regional_arn("logs", "log-group:{id}:*"))
+_LOG_GROUP_ARNS = (
+    build_arn_template("logs", "log-group:{id}"),
+    build_arn_template("logs", "log-group:{id}:*"),
+)
 _LOG_GROUP_CHILDREN = (
     ChildCollection(
         name="SubscriptionFilters",

@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.children import DeclaredBy, ParentType, resource_policy_collection
+from driftwarden.resources.spec.children import DeclaredBy, ParentType, build_policy_collection
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.iam_actions import (
@@ -51,7 +51,7 @@ _REPLICAS = ListWrite(
 _TAGS = TagWrite("TagResource", "UntagResource", {"SecretId": "{id}"})
 
 _SECRET_CHILDREN = (
-    resource_policy_collection(
+    build_policy_collection(
         "ResourcePolicy",
         Call("GetResourcePolicy", {"SecretId": "{id}"}),
         field="ResourcePolicy",

@@ -9,8 +9,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.children import (
     DeclaredBy,
     ParentType,
-    regional_arn,
-    resource_policy_collection,
+    build_policy_collection,
 )
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY, select_most_changed
@@ -52,7 +51,7 @@ _FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whol
 _TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map)
 
 _QUEUE_CHILDREN = (
-    resource_policy_collection(
+    build_policy_collection(
         "QueuePolicy",
         Call(
             "GetQueueAttributes",
@@ -67,7 +66,7 @@ _QUEUE_CHILDREN = (
         ),
         created_by="SetQueueAttributes",
         delete=Write("SetQueueAttributes", {"QueueUrl": "{id}", "Attributes": {"Policy": ""}}),
-        arn=regional_arn("sqs", "{name}"),
+        arn=build_arn_template("sqs", "{name}"),
     ),
 )
 

@@ -191,11 +191,6 @@ def list_call(operation: str, params: Mapping[str, Any], result_path: str, *empt
     return Call(operation, params, result_path=result_path, paginate=True, not_configured_codes=empty_codes)
 
 
-def regional_arn(service: str, resource: str) -> str:
-    """Return the template of an ARN in the parent's account and region."""
-    return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"
-
-
 def join_properties(*names: str) -> Callable[[ResourceState], Iterable[str]]:
     """Return a `DeclaredBy.keys` function for a key made of several properties, separated by colons."""
     return lambda record: [":".join(str(record.properties.get(name, "")) for name in names)]
@@ -211,7 +206,7 @@ def parse_policy(text: Any) -> list[Child]:
     return [{**document, "Statement": statements if isinstance(statements, list) else [statements]}]
 
 
-def resource_policy_collection(
+def build_policy_collection(
     name: str,
     call: Call,
     *,

@@ -92,7 +92,7 @@ class Call:
 class Unset(Enum):
     """Sentinel for `Prop.unset`: reset the property to its `default`, or else its `empty` value."""
 
-    AS_DECLARED = "the documented default, else what a read-back without it holds"
+    AS_DECLARED = "the documented default, or the value read when the property is unset"
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -13,13 +13,13 @@ from driftwarden.resources.spec.children import (
     DeclaredBy,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Write
 
 _GROUP: Final = {"AutoScalingGroupName": "{id}"}
-_ARNS: Final = (regional_arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/{id}"),)
+_ARNS: Final = (build_arn_template("autoscaling", "autoScalingGroup:*:autoScalingGroupName/{id}"),)
 _LIST_ACTIONS = list_call("DescribeScheduledActions", _GROUP, "ScheduledUpdateGroupActions")
 
 

@@ -15,7 +15,6 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, tag_map
@@ -23,6 +22,7 @@ from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, refers_to
 from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -167,7 +167,7 @@ _MFA = Write(
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
 
 _POOL_ID = {"UserPoolId": "{id}"}
-_POOL_ARNS = (regional_arn("cognito-idp", "userpool/{id}"),)
+_POOL_ARNS = (build_arn_template("cognito-idp", "userpool/{id}"),)
 _TIMESTAMPS = ("CreationDate", "LastModifiedDate")
 _DESCRIBE_CLIENT = Call("DescribeUserPoolClient", _POOL_ID, result_path="UserPoolClient")
 _DESCRIBE_PROVIDER = Call("DescribeIdentityProvider", _POOL_ID, result_path="IdentityProvider")

@@ -11,16 +11,16 @@ from driftwarden.resources.spec.children import (
     ChildCollection,
     ChildRead,
     Removal,
+    build_policy_collection,
     parse_policy,
-    regional_arn,
-    resource_policy_collection,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Write
 
-_TABLE_ARN: Final = regional_arn("dynamodb", "table/{name}")
+_TABLE_ARN: Final = build_arn_template("dynamodb", "table/{name}")
 _GET_POLICY = Call(
     "GetResourcePolicy", {"ResourceArn": _TABLE_ARN}, not_configured_codes=("PolicyNotFoundException",)
 )
@@ -64,7 +64,7 @@ TABLE_CHILDREN = (
 
 GLOBAL_TABLE_CHILDREN = (
     *TABLE_CHILDREN,
-    resource_policy_collection(
+    build_policy_collection(
         "TablePolicy",
         replace(_GET_POLICY, when=lambda read: "ResourcePolicy" not in _get_local_replica(read)),
         field="Policy",

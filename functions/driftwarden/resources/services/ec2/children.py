@@ -14,16 +14,16 @@ from driftwarden.resources.spec.children import (
     DeclaredBy,
     Removal,
     list_call,
-    regional_arn,
 )
 from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Write
 
 _ANYWHERE: Final = ("0.0.0.0/0", "::/0")
 _DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
-_VPC_ARN: Final = regional_arn("ec2", "vpc/{id}")
+_VPC_ARN: Final = build_arn_template("ec2", "vpc/{id}")
 _ENDED_STATES: Final = frozenset(
     {"deleted", "deleting", "detached", "detaching", "expired", "failed", "rejected"}
 )
@@ -93,7 +93,7 @@ VPC_CHILDREN = (
             Write(
                 "DetachInternetGateway", {"VpcId": "{id}", "InternetGatewayId": "{child.InternetGatewayId}"}
             ),
-            (_VPC_ARN, regional_arn("ec2", "internet-gateway/{child.InternetGatewayId}")),
+            (_VPC_ARN, build_arn_template("ec2", "internet-gateway/{child.InternetGatewayId}")),
             "traffic through the gateway stops",
         ),
     ),
@@ -111,7 +111,7 @@ VPC_CHILDREN = (
                 "DeleteEgressOnlyInternetGateway",
                 {"EgressOnlyInternetGatewayId": "{child.EgressOnlyInternetGatewayId}"},
             ),
-            (regional_arn("ec2", "egress-only-internet-gateway/{child.EgressOnlyInternetGatewayId}"),),
+            (build_arn_template("ec2", "egress-only-internet-gateway/{child.EgressOnlyInternetGatewayId}"),),
             "traffic through the gateway stops",
         ),
     ),
@@ -135,7 +135,7 @@ VPC_CHILDREN = (
         effect="An added gateway can connect the VPC to another network",
         removal=Removal(
             Write("DetachVpnGateway", {"VpcId": "{id}", "VpnGatewayId": "{child.VpnGatewayId}"}),
-            (_VPC_ARN, regional_arn("ec2", "vpn-gateway/{child.VpnGatewayId}")),
+            (_VPC_ARN, build_arn_template("ec2", "vpn-gateway/{child.VpnGatewayId}")),
             "traffic through the gateway stops",
         ),
     ),
@@ -168,7 +168,7 @@ VPC_CHILDREN = (
         effect="An added endpoint connects the VPC to a service",
         removal=Removal(
             Write("DeleteVpcEndpoints", {"VpcEndpointIds": ["{child.VpcEndpointId}"]}),
-            (regional_arn("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
+            (build_arn_template("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
             "traffic through the endpoint stops",
         ),
     ),
@@ -226,7 +226,7 @@ ROUTE_TABLE_CHILDREN = (
         ),
         removal=Removal(
             Write("DeleteRoute", _build_delete_route_request),
-            (regional_arn("ec2", "route-table/{id}"),),
+            (build_arn_template("ec2", "route-table/{id}"),),
             "traffic to the destination takes another route or is dropped",
         ),
     ),
@@ -272,7 +272,7 @@ NETWORK_ACL_CHILDREN = (
                 "DeleteNetworkAclEntry",
                 {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
             ),
-            (regional_arn("ec2", "network-acl/{id}"),),
+            (build_arn_template("ec2", "network-acl/{id}"),),
             "the traffic that the entry allows or denies falls to later entries",
         ),
     ),

@@ -88,14 +88,14 @@ def _sort_like_template(live: list[_Rule], declared: Any) -> list[_Rule]:
     return first + rest
 
 
-def _read_ingress(reading: ResourceRead) -> list[_Rule]:
-    live = list(_flatten_permissions(reading.get("main.IpPermissions", ()), _SOURCES))
-    return _sort_like_template(live, reading.get("props.SecurityGroupIngress"))
+def _read_ingress(context: ResourceRead) -> list[_Rule]:
+    live = list(_flatten_permissions(context.get("main.IpPermissions", ()), _SOURCES))
+    return _sort_like_template(live, context.get("props.SecurityGroupIngress"))
 
 
-def _read_egress(reading: ResourceRead) -> list[_Rule]:
-    live = list(_flatten_permissions(reading.get("main.IpPermissionsEgress", ()), _DESTINATIONS))
-    declared = reading.get("props.SecurityGroupEgress")
+def _read_egress(context: ResourceRead) -> list[_Rule]:
+    live = list(_flatten_permissions(context.get("main.IpPermissionsEgress", ()), _DESTINATIONS))
+    declared = context.get("props.SecurityGroupEgress")
     if not isinstance(declared, list):
         live = [rule for rule in live if not _allows_all(rule)]
     return _sort_like_template(live, declared)
@@ -290,12 +290,12 @@ _NON_IDENTIFYING_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupO
 """Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
 
 
-def _find_ingress_rule(response: Any, reading: ResourceRead) -> Any:
+def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
     """Find the rule that matches the physical id `group|protocol|from|to` and the declared source."""
     groups = response.get("SecurityGroups")
     if groups is None:
         raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
-    _, protocol, *ports = reading.parts
+    _, protocol, *ports = context.parts
     permissions = [
         p
         for group in groups
@@ -303,18 +303,18 @@ def _find_ingress_rule(response: Any, reading: ResourceRead) -> Any:
         if normalize_ip_protocol(str(p.get("IpProtocol"))) == normalize_ip_protocol(protocol)
         and [str(p.get("FromPort", -1)), str(p.get("ToPort", -1))] == ports
     ]
-    rule = _select_rule(list(_flatten_permissions(permissions, _SOURCES)), reading)
+    rule = _select_rule(list(_flatten_permissions(permissions, _SOURCES)), context)
     return rule if rule is ABSENT else rule | {"OfGroup": groups[0].get("GroupName")}
 
 
-def _read_group_name(reading: ResourceRead) -> Any:
+def _read_group_name(context: ResourceRead) -> Any:
     """Read GroupName, which a template may set to the group id."""
-    declared = reading.get("props.GroupName")
-    return declared if declared == reading.parts[0] else reading.get("main.OfGroup")
+    declared = context.get("props.GroupName")
+    return declared if declared == context.parts[0] else context.get("main.OfGroup")
 
 
-def _select_rule(rules: list[_Rule], reading: ResourceRead) -> Any:
-    for recorded in (reading.properties, reading.record.observed or {}):
+def _select_rule(rules: list[_Rule], context: ResourceRead) -> Any:
+    for recorded in (context.properties, context.record.observed or {}):
         if any(recorded.get(name) for name in _SOURCE_NAMES - _NON_IDENTIFYING_FIELDS):
             return _match_recorded_rule(rules, recorded)
     return next(iter(rules), ABSENT)

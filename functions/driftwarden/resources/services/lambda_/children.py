@@ -15,14 +15,17 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
     parse_policy,
-    regional_arn,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Write
 
 _LATEST: Final = "$LATEST"
 _FUNCTION: Final = {"FunctionName": "{name}"}
-_ARNS: Final = (regional_arn("lambda", "function:{name}"), regional_arn("lambda", "function:{name}:*"))
+_ARNS: Final = (
+    build_arn_template("lambda", "function:{name}"),
+    build_arn_template("lambda", "function:{name}:*"),
+)
 
 _GET_POLICY = Call("GetPolicy", _FUNCTION, result_path="Policy")
 _LIST_ALIASES = list_call("ListAliases", _FUNCTION, "Aliases")
@@ -154,7 +157,7 @@ FUNCTION_CHILDREN = (
         effect="An added event source invokes the function",
         removal=Removal(
             Write("DeleteEventSourceMapping", {"UUID": "{child.UUID}"}),
-            (regional_arn("lambda", "event-source-mapping:{child.UUID}"),),
+            (build_arn_template("lambda", "event-source-mapping:{child.UUID}"),),
             "the function stops consuming the source and loses its position in a stream",
         ),
     ),

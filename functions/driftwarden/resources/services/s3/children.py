@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.resources.services.s3.log_delivery import is_log_delivery_statement
-from driftwarden.resources.spec.children import Child, ChildRead, DeclaredBy, resource_policy_collection
+from driftwarden.resources.spec.children import Child, ChildRead, DeclaredBy, build_policy_collection
 from driftwarden.resources.spec.types import Call, Write
 
 
@@ -12,7 +12,7 @@ def _is_log_delivery_policy(policy: Child, read: ChildRead) -> bool:
 
 
 BUCKET_CHILDREN = (
-    resource_policy_collection(
+    build_policy_collection(
         "BucketPolicy",
         Call("GetBucketPolicy", {"Bucket": "{id}"}, not_configured_codes=("NoSuchBucketPolicy",)),
         field="Policy",

@@ -15,7 +15,7 @@ from driftwarden.resources.spec.children import (
     DeclaredBy,
     ParentType,
     Removal,
-    resource_policy_collection,
+    build_policy_collection,
 )
 from driftwarden.resources.spec.converters import (
     flag,
@@ -214,7 +214,7 @@ def _list_subscriptions(read: ChildRead) -> Iterator[Child]:
 
 
 _TOPIC_CHILDREN = (
-    resource_policy_collection(
+    build_policy_collection(
         "TopicPolicy",
         Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),
         field="Policy",
