@@ -54,7 +54,11 @@ class FleetEvent(BaseModel):
 
 
 def parse_event(raw: object) -> FleetEvent:
-    """Validate the Lambda event. Raises UsageError if it is invalid."""
+    """Validate the Lambda event.
+
+    Raises:
+        UsageError: The event is invalid.
+    """
     try:
         return FleetEvent.model_validate(raw)
     except ValidationError as error:

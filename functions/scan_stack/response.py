@@ -9,7 +9,12 @@ from runtime.function import logger, redactor
 
 
 def build_response(document: ScanReport, delivery: PublishResult) -> dict[str, Any]:
-    """Summarize a scan. Raises `DriftwardenError` if the scan or its delivery failed."""
+    """Log and return the Lambda response that summarizes a scan.
+
+    Raises:
+        DriftwardenError: The scan failed.
+        PublishError: Delivery of the results failed.
+    """
     if document.error:
         message = f"{document.error.error_class}: {document.error.message}"
         raise DriftwardenError("; ".join((redactor.sanitize_text(message), *delivery.problems)))

@@ -18,7 +18,11 @@ _PLACEHOLDER: Final = re.compile(
 
 
 def reject_placeholders(config: DeploymentConfig) -> None:
-    """Raise ConfigurationError, with one line per setting, if example accounts or domains remain."""
+    """Check that no example account or domain remains in the configuration.
+
+    Raises:
+        ConfigurationError: Placeholders remain. The message has one line per setting.
+    """
     errors = [
         f"{key}: {match[0]} is a placeholder; replace it before deploying to AWS"
         for key, text in _iter_strings(config.model_dump(exclude_defaults=True))

@@ -24,7 +24,11 @@ class StateFileSummary:
 
 
 def read_state_file(path: Path) -> StateFileSummary:
-    """Summarize a state file. Raise ValueError if it is unreadable or malformed."""
+    """Return the resource types, SSM parameters and IAM roles in a state file.
+
+    Raises:
+        ValueError: The file is unreadable or malformed.
+    """
     try:
         rows = json.loads(path.read_text(encoding="utf-8"))["resources"].values()
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:

@@ -30,7 +30,14 @@ _STATE_JUSTIFICATIONS: Final = {
 def grant_account_read(
     role: iam.Role, reads: Iterable[iam.ManagedPolicy], grants: Sequence[ReadGrants], *bucket_arns: str
 ) -> None:
-    """Attach the read policies to `role` and allow the configured reads and the state buckets."""
+    """Allow a role to scan every stack of its account.
+
+    Args:
+        role: The role that reads state and resources.
+        reads: Managed read policies to attach.
+        grants: Additional reads from the configuration.
+        *bucket_arns: State buckets. The role can read and decrypt all of their objects.
+    """
     for policy in reads:
         role.add_managed_policy(policy)
     for statement in (

@@ -151,6 +151,14 @@ def create_missed_scan_alarm(
 
     New alarms start in that state, so the first deployment does not notify, as it would if missing data were
     breaching. The error and dead-letter alarms cover a scanner that never completes its first scan.
+
+    Args:
+        scope: Parent construct.
+        name: Construct id.
+        metric: A metric that each finished scan emits.
+        evaluation: The period in minutes and the number of periods.
+        subject: Text after "No scan " in the description; empty or ending in a space.
+        alerts: The topic to notify.
     """
     period, periods = evaluation
     new_alarm = create_alarm(
@@ -182,6 +190,16 @@ def create_alarm(
     """Create an alarm with threshold 1 that notifies `alerts`.
 
     It has no OK action, which every new alarm would trigger once.
+
+    Args:
+        scope: Parent construct.
+        name: Construct id.
+        metric: The metric to evaluate.
+        description: Alarm description.
+        alerts: The topic to notify.
+        comparison: How the metric is compared with 1.
+        periods: Number of evaluation periods.
+        missing: How periods without data are treated.
     """
     new_alarm = cloudwatch.Alarm(
         scope,

@@ -116,7 +116,18 @@ def create_schedule(
     event: dict[str, Any],
     role: iam.Role,
 ) -> None:
-    """Create a recurring schedule that sends `event`. `create_target` takes `ScheduleTargetBaseProps`."""
+    """Create a recurring EventBridge Scheduler schedule.
+
+    Args:
+        scope: Parent construct.
+        construct_id: Id within `scope`.
+        description: Schedule description.
+        settings: Expression and time zone; unset values use the deployment's defaults.
+        shared: The deployment's shared resources and defaults.
+        create_target: Builds the target from `ScheduleTargetBaseProps` keyword arguments.
+        event: The target's input.
+        role: Execution role. The caller must allow it to invoke the target.
+    """
     defaults = shared.defaults
     schedule_expression = get_schedule_expression(settings, defaults)
     window = compute_window_minutes(schedule_expression, defaults)

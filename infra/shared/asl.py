@@ -39,7 +39,14 @@ def build_invoke_task(target: LambdaTarget, payload: State, result_keys: tuple[s
 
 
 def build_choice(variable: str, condition: State, next_state: str, default_state: str) -> State:
-    """Build a Choice state with one condition and a default."""
+    """Build a Choice state with one condition and a default.
+
+    Args:
+        variable: JSONPath of the value to test.
+        condition: A comparison, such as `{"NumericGreaterThan": 0}`.
+        next_state: Name of the next state if the condition holds.
+        default_state: Name of the next state otherwise.
+    """
     return {
         "Type": "Choice",
         "Choices": [{"Variable": variable, **condition, "Next": next_state}],
@@ -48,7 +55,14 @@ def build_choice(variable: str, condition: State, next_state: str, default_state
 
 
 def build_retrier(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2) -> State:
-    """Build a `Retry` entry. Step Functions uses the first entry that matches an error."""
+    """Build a `Retry` entry. Step Functions uses the first entry that matches an error.
+
+    Args:
+        errors: Error names to match.
+        seconds: Delay before the first retry.
+        attempts: Maximum number of retries, excluding the first attempt.
+        backoff: Factor by which the delay grows with each retry.
+    """
     return {
         "ErrorEquals": errors,
         "IntervalSeconds": seconds,

@@ -77,7 +77,14 @@ class HandlerFunction(Construct):
 def create_log_group(
     scope: Construct, shared: FunctionResources, name: str = "Log", *, prefix: str = ""
 ) -> logs.LogGroup:
-    """Create an encrypted log group with the configured retention."""
+    """Create an encrypted log group with the configured retention.
+
+    Args:
+        scope: Parent construct.
+        shared: The deployment's shared resources and defaults.
+        name: Construct id.
+        prefix: Start of the log group's name. If empty, the name is generated at deployment.
+    """
     return logs.LogGroup(
         scope,
         name,

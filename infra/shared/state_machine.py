@@ -23,8 +23,13 @@ def create_state_machine(
 ) -> sfn.StateMachine:
     """Create a traced state machine that logs without execution data.
 
-    `definition` is an Amazon States Language document that may contain CDK tokens. `name` is explicit because
-    IAM policies refer to it.
+    Args:
+        scope: Parent construct.
+        construct_id: Id within `scope`.
+        name: State machine name. It is explicit because IAM policies refer to it.
+        definition: An Amazon States Language document, which may contain CDK tokens.
+        role: Execution role.
+        log: Destination of the execution logs.
     """
     machine = sfn.StateMachine(
         scope,

@@ -82,7 +82,12 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
 
 
 def advise_on_denied_write(action: str, message: str) -> str:
-    """Return one sentence, without a period, that says how to allow a write that needs `action`."""
+    """Return one sentence, without a period, that says how to allow a write that needs `action`.
+
+    Args:
+        action: IAM action to suggest if the message names none.
+        message: Text of the access-denied error.
+    """
     action = find_denied_action(message) or action
     advice = format_config_advice("extra_write_actions", [action])
     if action == "iam:PassRole" and (role := find_denied_resource(message)):

@@ -121,7 +121,11 @@ def _selects(prefix: Path, path: Path) -> bool:
 
 
 def parse_path_argument(text: str) -> Path:
-    """Parse a property path in report notation. Raises UsageError if it is invalid."""
+    """Parse a property path in report notation.
+
+    Raises:
+        UsageError: The path is empty or invalid.
+    """
     path = parse_property_path(text)
     if not path:
         raise UsageError(f"The path {text!r} is invalid; quote segments that contain dots or brackets.")

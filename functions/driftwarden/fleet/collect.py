@@ -38,7 +38,11 @@ def collect_stack_rows(
 ) -> Iterator[StackRow]:
     """Yield a row for every stack that has a stored report or finding history.
 
-    `is_destroyed` says whether the state behind a report was deleted after that scan.
+    Args:
+        reports: Storage of the scan reports and finding histories.
+        now: Time of the fleet report.
+        get_owner: Returns a stack's owner, or an empty string.
+        is_destroyed: Returns whether a report's state was deleted after that scan.
 
     Raises:
         PublishError: The report storage could not be read.

@@ -178,7 +178,14 @@ def find_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Deploym
 
 @contextmanager
 def translate_aws_errors(task: str) -> Iterator[None]:
-    """Raise ConfigurationError for a failed request. `task` completes the sentence "Could not ..."."""
+    """Convert AWS errors in the block to errors with advice.
+
+    Args:
+        task: Completes the sentence "Could not ...".
+
+    Raises:
+        ConfigurationError: An AWS request failed.
+    """
     try:
         yield
     except AWS_ERRORS as error:

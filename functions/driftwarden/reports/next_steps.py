@@ -119,7 +119,13 @@ class StackCommands:
 def list_state_options(
     ref: StackRef, origin: StateOrigin | StateObject | None, account: str
 ) -> tuple[str, ...]:
-    """Return `--state-bucket` and `--state-prefix` where they differ from cdkd's defaults."""
+    """Return `--state-bucket` and `--state-prefix` where they differ from cdkd's defaults.
+
+    Args:
+        ref: The stack.
+        origin: Bucket and key of its state file; None gives no options.
+        account: Account id, which determines the default bucket name.
+    """
     if origin is None:
         return ()
     prefix = origin.key.rpartition(f"/{ref.name}/")[0]

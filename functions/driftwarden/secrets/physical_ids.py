@@ -14,13 +14,23 @@ from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_
 
 
 def mask_physical_id(record: ResourceState, records: Mapping[str, ResourceState]) -> str:
-    """Return the physical id, or `***` if it includes a secret name of the resource or of a dependency."""
+    """Return the physical id, or `***` if it includes a secret name of the resource or of a dependency.
+
+    Args:
+        record: The resource's state entry.
+        records: The stack's resources by logical id.
+    """
     secret_ids = list_secret_ids(record, records)
     return MASK if any(text in record.physical_id for text in secret_ids) else record.physical_id
 
 
 def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState]) -> list[str]:
-    """List the physical ids, of a resource and its dependencies, that were built from a secret."""
+    """List the physical ids, of a resource and its dependencies, that were built from a secret.
+
+    Args:
+        record: The resource's state entry.
+        records: The stack's resources by logical id.
+    """
     related = (record, *(records[name] for name in record.dependencies if name in records))
     return [
         resource.physical_id for resource in related if resource.physical_id and _has_secret_name(resource)

@@ -71,6 +71,9 @@ def detect_fleet_drift(
 
     An unreadable source prints a warning and fails the run; the others are still scanned. Without
     `ignore_file`, each source uses the ignore rules in its own bucket.
+
+    Raises:
+        StateNotFound: The fleet has no stacks to scan.
     """
     listings = list_state_buckets(fleet)
     errors = list(find_listing_errors(listings))
@@ -93,7 +96,11 @@ def detect_fleet_drift(
 
 
 def list_fleet(fleet: FleetContext, names: Sequence[str]) -> int:
-    """Print the fleet's stacks, one per line or as a JSON array of {stack, region, account, owner}."""
+    """Print the fleet's stacks, one per line or as a JSON array of {stack, region, account, owner}.
+
+    Returns:
+        The exit code: 1 if a state source could not be listed, otherwise 0.
+    """
     listings = list_state_buckets(fleet)
     errors = list(find_listing_errors(listings))
     for error in errors:

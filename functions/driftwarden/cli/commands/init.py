@@ -28,6 +28,13 @@ def write_config(
 ) -> None:
     """Create the configuration file. A secret or key that cannot be described becomes a warning.
 
+    Args:
+        session: The command's clients, state store and output.
+        selection: The stacks to include.
+        path: The TOML file to create.
+        prefix: Key prefix of the state files.
+        subscribers: Values for `alert_subscriptions`.
+
     Raises:
         UsageError: The file exists, a subscriber is invalid or no stack matches.
         StateError: The state bucket cannot be listed.

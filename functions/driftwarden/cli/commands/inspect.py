@@ -56,7 +56,14 @@ from driftwarden.state.selection import suggest_names
 def print_live_properties(
     session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None
 ) -> int:
-    """Print the live properties of one resource as JSON, with secrets masked."""
+    """Print the live properties of one resource as JSON, with secrets masked.
+
+    Returns:
+        Exit code 0.
+
+    Raises:
+        ReadError: The resource is deleted, unsupported or unreadable.
+    """
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)
     access = ReadAccess(region=state.ref.region, clients=session.clients, rate_limiter=RateLimiter())
@@ -79,7 +86,14 @@ def print_live_properties(
 def print_rule_traces(
     session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None, settings: ScanSettings
 ) -> int:
-    """Print the verdict, rule and rule source for each differing path of a resource, without values."""
+    """Print the verdict, rule and rule source for each differing path of a resource, without values.
+
+    Returns:
+        Exit code 0, even if the resource has drifted.
+
+    Raises:
+        ReadError: The resource could not be compared.
+    """
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)
     resolver = LiveResolver(session.clients, session.redactor)

@@ -71,7 +71,16 @@ def write_fleet_report(
 ) -> int:
     """Write the fleet report as HTML or JSON, or with all stack reports into `directory`.
 
-    Unwatched stacks are listed only if `fleet` is given.
+    Args:
+        session: The command's clients, state store and output.
+        reports: Storage of the scan reports and finding histories.
+        fleet: State sources to check for unwatched stacks; None skips the check.
+        as_html: Write HTML instead of JSON.
+        file: Output file; None for standard output.
+        directory: Output directory. It overrides `as_html` and `file`.
+
+    Returns:
+        Exit code 0, even if stacks have drifted.
     """
     now = datetime.now(UTC)
     listings = list_state_buckets(fleet) if fleet else []

@@ -14,7 +14,16 @@ from driftwarden.scan.stack import ScanSettings
 
 
 def require_reports_bucket(session: CommandSession, name: str | None, deployment: str) -> ReportBucket:
-    """Return the bucket `name`, or else the deployment's. Raises ConfigurationError if there is none."""
+    """Return the named reports bucket, or else the deployment's.
+
+    Args:
+        session: The command's clients, state store and output.
+        name: Value of `--reports-bucket`, if given.
+        deployment: Name of the deployment to look up.
+
+    Raises:
+        ConfigurationError: No bucket is named and the deployment lookup failed.
+    """
     if name:
         return ReportBucket(session.clients, name)
     try:

@@ -49,8 +49,18 @@ def explain_resource(
 ) -> int:
     """Scan one resource and print its drift, history and suggested next steps.
 
-    With `who`, also search CloudTrail for the caller who made the change. `extra_options` are
-    repeated in the suggested commands.
+    Args:
+        session: The command's clients, state store and output.
+        stack: Stack name.
+        logical_id: Logical id of the resource.
+        stack_region: Selects the region if the stack has state in several.
+        settings: Scan options.
+        reports_bucket: Source of the finding history; None omits the history.
+        extra_options: CLI arguments to repeat in the suggested commands.
+        who: Also search CloudTrail for the caller who made the change.
+
+    Returns:
+        Exit code 0, even if the resource has drifted.
     """
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)

@@ -67,6 +67,13 @@ def send_updates(
 ) -> DeliveryResult | None:
     """Send a sink its pending updates, stopping at the first failed request.
 
+    Args:
+        sink: The destination.
+        history: The findings, with the fingerprints already delivered to each sink.
+        document: The current scan's report.
+        deferred_keys: Keys of the findings whose notification is postponed.
+        report: Location of the stored report, if any.
+
     Returns:
         The result, including any error, or None if nothing was pending.
     """

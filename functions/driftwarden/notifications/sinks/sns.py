@@ -79,7 +79,12 @@ def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
 
 
 def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
-    """Publish one message body to all protocols. Raises the same errors as `publish_alert`."""
+    """Publish one message body to all protocols.
+
+    Raises:
+        PublishError: sns:Publish failed.
+        ConfigurationError: `topic_arn` is not an SNS topic ARN.
+    """
     _publish(clients, topic_arn, Message=text)
 
 

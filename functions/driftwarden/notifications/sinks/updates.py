@@ -73,7 +73,12 @@ def iter_pending_updates(
 
 
 def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints]) -> FindingHistory:
-    """Return a copy of the history with the delivered fingerprints recorded by sink name."""
+    """Return a copy of the history with the delivered fingerprints recorded by sink name.
+
+    Args:
+        history: The history to copy.
+        delivered: Fingerprints by sink name, then by finding key.
+    """
     if not any(delivered.values()):
         return history
     findings = []

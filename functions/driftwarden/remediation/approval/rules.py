@@ -200,7 +200,12 @@ def matches_approved_selection(
 
 
 def build_already_decided_error(existing: Decision, *, delivered_now: bool = False) -> AlreadyDecided:
-    """Build the error for a decision that arrives after `existing` was stored."""
+    """Build the error for a decision that arrives after `existing` was stored.
+
+    Args:
+        existing: The stored decision.
+        delivered_now: Whether this invocation delivered that decision to the waiting run.
+    """
     actor = f" by {existing.decided_by}" if existing.decided_by else ""
     delivery_note = " It had not reached the waiting run and has now been delivered." if delivered_now else ""
     return AlreadyDecided(

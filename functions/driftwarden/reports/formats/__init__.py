@@ -35,7 +35,12 @@ FORMATS: Final[Mapping[str, ReportRenderer]] = {
 
 
 def render_chunks(name: str, scans: Iterable[ReportView]) -> Iterator[bytes]:
-    """Yield the output in the named format: one chunk per stack for JSON Lines, otherwise one in total."""
+    """Yield the output in the named format: one chunk per stack for JSON Lines, otherwise one in total.
+
+    Args:
+        name: A key of `FORMATS`.
+        scans: One report per stack. Only JSON Lines consumes them lazily.
+    """
     if name == "jsonl":
         yield from (FORMATS[name]([scan]) for scan in scans)
     else:

@@ -77,7 +77,13 @@ def build_fleet_key(fleet: str, name: str) -> str:
 
 
 def build_run_key(fleet: str, run: str, name: str) -> str:
-    """Return the key of an object that belongs to one fleet run."""
+    """Return the key of an object that belongs to one fleet run.
+
+    Args:
+        fleet: Fleet name.
+        run: Id of the run.
+        name: File name, such as `stacks.jsonl`. It is not encoded.
+    """
     return f"{RUNS}{encode_segment(fleet)}/{encode_segment(run)}/{name}"
 
 

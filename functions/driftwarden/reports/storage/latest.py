@@ -19,7 +19,11 @@ _MAX_CONCURRENT_READS: Final = 16
 
 
 def load_latest_report(reports: ReportSource, stack: StackId) -> ScanReport | None:
-    """Load a stack's latest report, or return None if it is missing or fails validation."""
+    """Load a stack's latest report, or return None if it is missing or fails validation.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
     stored = reports.get(build_latest_key(stack))
     if stored is None:
         return None
@@ -30,7 +34,11 @@ def load_latest_report(reports: ReportSource, stack: StackId) -> ScanReport | No
 
 
 def iter_scanned_since(reports: ReportSource, since: datetime) -> Iterator[StackId]:
-    """Yield the stacks whose latest scan completed without an error at or after `since`."""
+    """Yield the stacks whose latest scan completed without an error at or after `since`.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
     recent = [stack for stack, modified in reports.list_stacks(LATEST).items() if modified >= since]
     for stack, last in zip(recent, load_latest_reports(reports, recent), strict=True):
         if last is not None and last.error is None:
@@ -38,6 +46,10 @@ def iter_scanned_since(reports: ReportSource, since: datetime) -> Iterator[Stack
 
 
 def load_latest_reports(reports: ReportSource, stacks: Iterable[StackId]) -> Iterator[ScanReport | None]:
-    """Load the latest reports concurrently, yielding a report or None per stack in input order."""
+    """Load the latest reports concurrently, yielding a report or None per stack in input order.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
     with ThreadPoolExecutor(_MAX_CONCURRENT_READS) as pool:
         yield from pool.map(partial(load_latest_report, reports), stacks)

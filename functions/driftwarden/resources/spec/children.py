@@ -187,7 +187,14 @@ def parse_resource_name(reference: str) -> str:
 
 
 def list_call(operation: str, params: Mapping[str, Any], result_path: str, *empty_codes: str) -> Call:
-    """Declare a paginated list call. `empty_codes` are the error codes that mean "no children"."""
+    """Declare a paginated list call.
+
+    Args:
+        operation: API operation name.
+        params: Request parameters, which may contain placeholders such as `{id}`.
+        result_path: Dotted path of the list in the response.
+        *empty_codes: Error codes that mean that there are no children.
+    """
     return Call(operation, params, result_path=result_path, paginate=True, not_configured_codes=empty_codes)
 
 
@@ -217,7 +224,18 @@ def build_policy_collection(
     declared_by: tuple[DeclaredBy, ...] = (),
     is_implicit: Callable[[Child, ChildRead], bool] | None = None,
 ) -> ChildCollection:
-    """Declare the resource policy that `call` returns as JSON text in `field`, for the resource `arn`."""
+    """Declare a resource policy as a child collection.
+
+    Args:
+        name: Collection name in finding paths.
+        call: The request that reads the policy.
+        field: Dotted path of the policy's JSON text in the call's result.
+        created_by: API operation that attaches a policy.
+        delete: The request that removes the policy.
+        arn: Template of the ARN on which `delete` needs permission.
+        declared_by: The resource types that can declare the policy.
+        is_implicit: Returns whether AWS or the parent's own properties created the policy.
+    """
     return ChildCollection(
         name=name,
         calls=(call,),

@@ -55,7 +55,13 @@ def _split(path: str) -> list[str]:
 
 
 def defines_path(properties: Properties, path: str, method: str = "") -> bool:
-    """Return whether the definition creates a method, or without `method` the resource at `path`."""
+    """Return whether the definition creates a method, or without `method` the resource at `path`.
+
+    Args:
+        properties: The API's properties, including its OpenAPI definition.
+        path: Resource path, such as `/orders/{id}`.
+        method: HTTP method or `ANY`. If empty, the ancestors of a defined path match too.
+    """
     body = _load_body(properties)
     wanted = _split(path)
     operation = "x-amazon-apigateway-any-method" if method == "ANY" else method.lower()

@@ -31,5 +31,10 @@ def build_tag_batch(operation: str, arn: Any, field: str = "Tags") -> BatchRead:
 
 
 def build_arn_template(service: str, resource: str) -> str:
-    """Return an ARN with placeholders for the stack's partition, region and account."""
+    """Return an ARN with placeholders for the stack's partition, region and account.
+
+    Args:
+        service: Service namespace in the ARN, such as `rds`.
+        resource: Resource part, which may contain placeholders: `db:{id}`.
+    """
     return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"

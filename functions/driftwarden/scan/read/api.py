@@ -36,7 +36,17 @@ def read_resource(
     siblings: Mapping[str, ResourceState],
     resolved_properties: Properties | None = None,
 ) -> ReadResult:
-    """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`."""
+    """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`.
+
+    Args:
+        record: The resource's state entry.
+        access: Region, clients and rate limiter for the requests.
+        siblings: The stack's resources by logical id.
+        resolved_properties: Template properties with dynamic references resolved.
+
+    Returns:
+        The live properties, or a result that marks the resource as deleted, unsupported or unreadable.
+    """
     return run_read(create_read_context(record, access, siblings, resolved_properties))
 
 

@@ -38,7 +38,13 @@ DEPLOY_OPTION: Final = Prop(unreadable_reason="a deploy-time option that AWS doe
 
 
 def build_tags_call(arn_path: str, not_found_codes: tuple[str, ...], cached_path: str = "") -> Call:
-    """Build the ListTagsForResource call for the ARN at `arn_path` in the main response."""
+    """Build the ListTagsForResource call.
+
+    Args:
+        arn_path: Path of the resource's ARN in the main response.
+        not_found_codes: Error codes to treat as an empty tag list.
+        cached_path: See `Call.cached_path`.
+    """
     return Call(
         "ListTagsForResource",
         {"ResourceName": f"{{{arn_path}}}"},
@@ -96,7 +102,12 @@ _SUBNET_GROUP_TAGS: Final = build_tag_writes("DBSubnetGroupArn")
 
 
 def build_subnet_group_type(name: str, service: str) -> ResourceType:
-    """Build the DB subnet group type for RDS, DocumentDB or Neptune."""
+    """Build the DB subnet group type for RDS, DocumentDB or Neptune.
+
+    Args:
+        name: CloudFormation type name.
+        service: boto3 service name.
+    """
     return ResourceType(
         name=name,
         service=service,

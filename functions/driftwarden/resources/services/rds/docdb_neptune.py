@@ -89,7 +89,13 @@ Only EngineVersion needs ApplyImmediately (ModifyDBCluster references of Documen
 
 
 def build_instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
-    """Build a DB instance type from the shared properties and the service-specific `properties`."""
+    """Build a DB instance type from the shared properties and the service-specific `properties`.
+
+    Args:
+        name: CloudFormation type name.
+        service: boto3 service name.
+        properties: Additions to and overrides of the shared properties.
+    """
     tags = build_tag_writes("DBInstanceArn")
     return ResourceType(
         name=name,
@@ -109,7 +115,13 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
 
 
 def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
-    """Build a DB cluster type from the shared properties and the service-specific `properties`."""
+    """Build a DB cluster type from the shared properties and the service-specific `properties`.
+
+    Args:
+        name: CloudFormation type name.
+        service: boto3 service name.
+        properties: Additions to and overrides of the shared properties.
+    """
     tags = build_tag_writes("DBClusterArn")
     return ResourceType(
         name=name,
