@@ -25,7 +25,11 @@ class ResourceSelector:
 
     @classmethod
     def parse(cls, texts: Iterable[str]) -> ResourceSelector:
-        """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` arguments. Raises UsageError for any other form."""
+        """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` arguments.
+
+        Raises:
+            UsageError: An argument has another form.
+        """
         selected: dict[str, tuple[Path, ...]] = {}
         whole: set[str] = set()
         for text in texts:

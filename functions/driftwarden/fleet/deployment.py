@@ -104,7 +104,11 @@ class Deployment:
         return ReportBucket(self.clients, self.get_output(REPORTS_OUTPUT), owner=self.clients.account_id)
 
     def get_output(self, key: str) -> str:
-        """Return an output of the main stack. Raises ConfigurationError if it is missing."""
+        """Return an output of the main stack.
+
+        Raises:
+            ConfigurationError: The output is missing.
+        """
         if key not in self.main.outputs:
             raise ConfigurationError(
                 f"Stack {self.main.name} is {self.main.status} and has no output {key}. Run `make deploy`."
@@ -112,7 +116,11 @@ class Deployment:
         return self.main.outputs[key]
 
     def list_targets(self, kind: type[T]) -> list[T]:
-        """Return the stack scanners or the fleets, sorted by name."""
+        """Return the stack scanners or the fleets, sorted by name.
+
+        Raises:
+            ConfigurationError: The stack outputs do not match this version of the CLI.
+        """
         outputs = (output for stack in self.stacks for output in stack.outputs.items())
         try:
             targets = [kind.model_validate_json(value) for key, value in outputs if kind.__name__ in key]

@@ -231,7 +231,11 @@ class UpdateContext:
         self.poll(refresh_and_check)
 
     def poll(self, condition: Callable[[], bool]) -> None:
-        """Call a function until it returns true, raising UpdateFailed on timeout."""
+        """Call `condition` until it returns true.
+
+        Raises:
+            UpdateFailed: The wait timed out.
+        """
         for pause in self._timeouts.poll_delays:
             if condition():
                 return

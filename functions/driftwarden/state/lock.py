@@ -156,7 +156,11 @@ class StackLock:
                 self._replace(existing.etag)
 
     def check(self, ref: StackRef) -> None:
-        """Raises LockHeld unless this is the lock of `ref` and it is still held."""
+        """Check that this lock protects `ref`, without calling S3.
+
+        Raises:
+            LockHeld: The lock is for another stack, is not held or has expired.
+        """
         with self._mutex:
             if ref != self._ref or self._etag is None or self._clock() >= self._expires_at:
                 raise self._build_lost_error()

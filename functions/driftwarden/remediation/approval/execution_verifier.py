@@ -82,7 +82,11 @@ class ExecutionVerifier:
     sleep: Callable[[float], None] = field(default=time.sleep)
 
     def require_running(self, execution: str, *machines: str) -> ExecutionInfo:
-        """Describe an execution, which must be running and belong to one of `machines` (ARNs)."""
+        """Describe an execution, which must be running and belong to one of `machines` (ARNs).
+
+        Raises:
+            UnverifiedInvocationError: It has ended or belongs to another state machine.
+        """
         info = self.require_execution(execution, *machines)
         if info.status != RUNNING:
             raise UnverifiedInvocationError(
@@ -119,7 +123,11 @@ class ExecutionVerifier:
         )
 
     def require_state(self, execution: str, *names: str) -> EnteredState:
-        """Return the execution's current state, which must be one of `names`."""
+        """Return the execution's current state, which must be one of `names`.
+
+        Raises:
+            UnverifiedInvocationError: It is still in no such state after polling.
+        """
 
         def find_state() -> EnteredState | None:
             result = self.get_last_state(execution)
@@ -138,7 +146,11 @@ class ExecutionVerifier:
         return next(reversed(self._list_entered_states(execution)), None)
 
     def verify_parent(self, run: ExecutionInfo) -> None:
-        """Check that a `revert` execution started this run with exactly this name and input."""
+        """Check that a `revert` execution started this run with exactly this name and input.
+
+        Raises:
+            UnverifiedInvocationError: The parent execution's history does not confirm this.
+        """
         parent = self.require_execution(str(run.input.get("request", "")), self.machines.revert)
         open_inputs = [
             state.input for state in self._list_entered_states(parent.arn) if state.name == OPEN_STATE

@@ -88,7 +88,11 @@ class ReportBucket:
         }
 
     def list_objects(self, prefix: str) -> Iterator[dict[str, Any]]:
-        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix."""
+        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix.
+
+        Raises:
+            PublishError: A request failed.
+        """
         try:
             for page in self.client.get_paginator("list_objects_v2").paginate(
                 **self.bucket_params, Prefix=prefix
@@ -98,7 +102,11 @@ class ReportBucket:
             raise self.build_error("ListObjectsV2", prefix, error) from error
 
     def get(self, key: str) -> tuple[bytes, str] | None:
-        """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied.
+
+        Raises:
+            PublishError: s3:GetObject failed for another reason.
+        """
         try:
             response = self.client.get_object(**self.bucket_params, Key=key)
             return response["Body"].read(), response["ETag"]
@@ -108,7 +116,11 @@ class ReportBucket:
             raise self.build_error("GetObject", key, error) from error
 
     def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> str:
-        """Call s3:PutObject and return the ETag. Use `put_if_unchanged` for conditional writes."""
+        """Call s3:PutObject and return the ETag. Use `put_if_unchanged` for conditional writes.
+
+        Raises:
+            PublishError: The request failed. The botocore error is its `__cause__`.
+        """
         try:
             response = self.client.put_object(
                 **self.bucket_params, Key=key, Body=body, ContentType=content_type, **condition

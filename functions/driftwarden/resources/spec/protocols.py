@@ -99,7 +99,15 @@ class ResourceUpdate(Protocol):
         """Return whether the property or nested field at a dotted path drifted."""
 
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
-        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
+        """Compare the desired and live entries of a list.
+
+        Args:
+            path: Dotted path of the list property.
+            key: The field that identifies an entry.
+
+        Returns:
+            The desired entries that are missing or changed, and the extra live entries.
+        """
 
     def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
         """Return the tags to set and the keys to remove."""
@@ -120,7 +128,21 @@ class ResourceUpdate(Protocol):
         already_applied_codes: tuple[str, ...] = (),
         region: str = "",
     ) -> Any:
-        """Call a declared write operation, raising UpdateFailed if it fails."""
+        """Call a declared write operation.
+
+        Args:
+            operation: API operation name.
+            params: Request parameters.
+            already_applied_codes: Error codes that mean that the change is already applied.
+            region: Overrides the resource's region.
+
+        Returns:
+            The response, or ABSENT on one of `already_applied_codes`.
+
+        Raises:
+            UpdateWithheld: The request would write a mask or reference. Nothing was sent.
+            UpdateFailed: The request failed.
+        """
 
     def wait(self, condition: Callable[[ResourceUpdate], bool]) -> None:
         """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
