@@ -15,7 +15,6 @@ from driftwarden.core.model import (
     Change,
     Finding,
     IgnoredChange,
-    Outcome,
     Path,
     SeverityLevel,
     StackReport,
@@ -182,12 +181,9 @@ def _apply_to_finding(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
 
     changes, appeared = tuple(filter_changes(finding.changes)), tuple(filter_changes(finding.appeared))
     mismatches = tuple(filter_changes(finding.mismatches))
-    outcome = finding.outcome
-    if outcome is Outcome.DRIFTED and not changes:
-        outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
     return replace(
         finding,
-        outcome=outcome,
+        outcome=finding.get_filtered_outcome(changes),
         changes=changes,
         appeared=appeared,
         mismatches=mismatches,

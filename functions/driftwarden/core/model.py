@@ -346,6 +346,12 @@ class Finding:
     deletion: Severity | None = field(default=None, compare=False)
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
 
+    def get_filtered_outcome(self, remaining: tuple[Change, ...]) -> Outcome:
+        """Return the outcome if only the `remaining` changes count as drift."""
+        if self.outcome is Outcome.DRIFTED and not remaining:
+            return Outcome.CLEAN if self.cause is None else Outcome.NOT_COMPARED
+        return self.outcome
+
     @property
     def differences(self) -> tuple[Change, ...]:
         """All changes that are not ignored, whether or not they count as drift."""

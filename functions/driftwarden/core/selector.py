@@ -10,7 +10,7 @@ from typing import Final
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import parse_property_path
-from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path
+from driftwarden.core.model import Change, Finding, IgnoredChange, Path
 
 NOT_SELECTED: Final = "not selected"
 
@@ -74,12 +74,9 @@ class ResourceSelector:
         if not unselected:
             return finding
         changes = self._filter_changes(finding, finding.changes)
-        outcome = finding.outcome
-        if outcome is Outcome.DRIFTED and not changes:
-            outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
         return replace(
             finding,
-            outcome=outcome,
+            outcome=finding.get_filtered_outcome(changes),
             changes=changes,
             appeared=self._filter_changes(finding, finding.appeared),
             mismatches=self._filter_changes(finding, finding.mismatches),
