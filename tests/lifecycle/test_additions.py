@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
 from driftwarden.core.rule_file import parse_rules
@@ -99,6 +100,36 @@ def test_denied_listing_leaves_the_parent_and_other_children_compared(
         (("SubscriptionFilters",),),
     )
     assert "logs:DescribeSubscriptionFilters" in finding.reason
+
+
+_STANDARD_ONLY = "This operation is only supported on the Standard log class."
+_UNROUTED = "Unable to determine service/operation name to be authorized"
+
+
+@pytest.mark.parametrize(
+    ("case", "operation", "code", "message"),
+    [
+        ("metric_filter", "DescribeIndexPolicies", "ValidationException", _STANDARD_ONLY),
+        ("metric_filter", "DescribeMetricFilters", "ValidationException", _STANDARD_ONLY),
+        ("metric_filter", "DescribeSubscriptionFilters", "ValidationException", _STANDARD_ONLY),
+        ("function_url", "ListFunctionUrlConfigs", "AccessDeniedException", _UNROUTED),
+        ("function_url", "ListFunctionUrlConfigs", "403", f"<AccessDeniedException>\n  <Message>{_UNROUTED}"),
+        ("listener_rule", "DescribeRules", "UnsupportedProtocol", ""),
+    ],
+)
+def test_unavailable_feature_leaves_the_parent_compared(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, *, case: str, operation: str, code: str, message: str
+) -> None:
+    deploy_parent(sandbox, CASES[case])
+    requests = []
+
+    def reject(request: dict[str, Any]) -> Any:
+        requests.append(request)
+        raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
+
+    stub_operations(sandbox, monkeypatch, {operation: reject})
+    assert {finding.outcome for finding in sandbox.scan().findings} == {Outcome.CLEAN}
+    assert requests
 
 
 def test_removal_fails_if_the_listing_fails_or_still_has_the_child(

@@ -156,3 +156,12 @@ def test_what_aws_creates_is_implicit_and_a_lookalike_is_not(
     read: Any = SimpleNamespace(id="parent", account=ACCOUNT, region="us-east-1", properties={"Body": _BODY})
     assert is_implicit(child, read)
     assert not is_implicit(child | edit, read)
+
+
+@pytest.mark.parametrize(("engine", "expected"), [("postgres", True), ("aurora-postgresql", False)])
+def test_only_multi_az_clusters_create_their_instances(engine: str, *, expected: bool) -> None:
+    parent = find_parent_type("AWS::RDS::DBCluster")
+    assert parent
+    (is_implicit,) = (item.is_implicit for item in parent.children if item.is_implicit)
+    read: Any = SimpleNamespace(properties={"Engine": engine})
+    assert is_implicit({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected

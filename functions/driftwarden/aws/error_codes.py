@@ -45,6 +45,9 @@ THROTTLING_CODES: Final = frozenset(
 """The request rate is too high. botocore retries these codes."""
 
 UNKNOWN_OPERATION_CODES: Final = (
+    # Lambda's response in a region that lacks a feature. botocore leaves the XML form unparsed.
+    "403: <AccessDeniedException>\n  <Message>Unable to determine service/operation name",
+    "AccessDeniedException: Unable to determine service/operation name",
     "InvalidAction",
     "InvalidInput: Unknown Route53 endpoint",
     "InvalidOperationException: Unknown action",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.sources import UNVERIFIED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 
@@ -24,7 +25,7 @@ TABLE = ResourceType(
         },
         "WarmThroughput": Prop(
             rewritten_reason="Keyspaces raises it as traffic grows",
-            evidence="Keyspaces Developer Guide, on pre-warming",
+            evidence=UNVERIFIED,
         ),
     },
 )

@@ -16,7 +16,7 @@ from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNVERIFIED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
 
@@ -226,15 +226,11 @@ REPLICATION_GROUP = ResourceType(
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
-        "PrimaryClusterId": Prop(
-            controlled_by=accept_if(_is_failover_node), evidence="TestFailover reference"
-        ),
+        "PrimaryClusterId": Prop(controlled_by=accept_if(_is_failover_node), evidence=UNVERIFIED),
         "ReplicasPerNodeGroup": Prop(
             autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
         ),
-        "SnapshottingClusterId": Prop(
-            controlled_by=accept_if(_is_failover_node), evidence="TestFailover reference"
-        ),
+        "SnapshottingClusterId": Prop(controlled_by=accept_if(_is_failover_node), evidence=UNVERIFIED),
     },
 )
 

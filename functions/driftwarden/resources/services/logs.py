@@ -21,7 +21,14 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
-_NOT_CONFIGURED = ("ResourceNotFoundException", "InvalidParameterException", "InvalidOperationException")
+_STANDARD_ONLY = "ValidationException: This operation is only supported on the Standard log class"
+"""Not in the API model. See turbot/steampipe-plugin-aws#2758."""
+_NOT_CONFIGURED = (
+    "ResourceNotFoundException",
+    "InvalidParameterException",
+    "InvalidOperationException",
+    _STANDARD_ONLY,
+)
 """Only the STANDARD log class supports data protection and indexes; others reject the calls as invalid."""
 
 
@@ -104,7 +111,11 @@ _LOG_GROUP_ARNS = (
 _LOG_GROUP_CHILDREN = (
     ChildCollection(
         name="SubscriptionFilters",
-        calls=(list_call("DescribeSubscriptionFilters", {"logGroupName": "{id}"}, "subscriptionFilters"),),
+        calls=(
+            list_call(
+                "DescribeSubscriptionFilters", {"logGroupName": "{id}"}, "subscriptionFilters", _STANDARD_ONLY
+            ),
+        ),
         identity="filterName",
         omit=("creationTime",),
         declared_by=(DeclaredBy("AWS::Logs::SubscriptionFilter", "LogGroupName", _get_filter_names),),
@@ -119,7 +130,9 @@ _LOG_GROUP_CHILDREN = (
     ),
     ChildCollection(
         name="MetricFilters",
-        calls=(list_call("DescribeMetricFilters", {"logGroupName": "{id}"}, "metricFilters"),),
+        calls=(
+            list_call("DescribeMetricFilters", {"logGroupName": "{id}"}, "metricFilters", _STANDARD_ONLY),
+        ),
         account_listing=AccountListing("logGroupName", lambda item: item["logGroupName"]),
         identity="filterName",
         omit=("creationTime",),

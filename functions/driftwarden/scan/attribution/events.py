@@ -48,7 +48,7 @@ _EVENT_SOURCES: Final = {
     "ElasticLoadBalancingV2": "elasticloadbalancing",
     "KinesisFirehose": "firehose",
     "StepFunctions": "states",
-    "ApplicationAutoScaling": "application-autoscaling",
+    "ApplicationAutoScaling": "autoscaling",
     "AutoScalingPlans": "autoscaling-plans",
     "BedrockAgentCore": "bedrock-agentcore",
     "CustomerProfiles": "profile",
@@ -111,6 +111,8 @@ class Attribution:
 
 def get_event_source(resource_type: str) -> str:
     """Return the CloudTrail `eventSource` of a resource type, such as `sqs.amazonaws.com`."""
+    if resource_type.startswith("AWS::Cognito::IdentityPool"):
+        return "cognito-identity.amazonaws.com"
     service = _get_service(resource_type)
     return f"{_EVENT_SOURCES.get(service) or _hyphenate_service(resource_type)}.amazonaws.com"
 
@@ -272,9 +274,11 @@ def _describe_principal(identity: Mapping[str, Any]) -> str:
     session = _as_mapping(identity.get("sessionContext"))
     if source_identity := _as_string(session.get("sourceIdentity")):
         return source_identity
-    if user := _as_string(_as_mapping(identity.get("onBehalfOf")).get("userId")):
-        return f"Identity Center user {user}"
     kind, arn = _as_string(identity.get("type")), _as_string(identity.get("arn"))
+    user = _as_string(_as_mapping(identity.get("onBehalfOf")).get("userId"))
+    # Sessions of permission sets also have this opaque id, but Identity Center names them after the user.
+    if user and ":assumed-role/AWSReservedSSO_" not in arn:
+        return f"Identity Center user {user}"
     if kind == "AssumedRole":
         # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
         return arn.rsplit("/", 1)[-1]

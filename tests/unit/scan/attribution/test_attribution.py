@@ -105,6 +105,7 @@ class TestCertainty:
     ("identity", "person"),
     [
         (SSO, "ann@shop.example"),
+        ({**SSO, "onBehalfOf": {"userId": "u-1"}}, "ann@shop.example"),
         ({"type": "IAMUser", "userName": "ann", "arn": "arn:aws:iam::1:user/ann"}, "ann"),
         ({"type": "Root", "arn": "arn:aws:iam::1:root"}, "the account's root user"),
         (
@@ -284,3 +285,5 @@ def test_event_sources_match_the_service_models() -> None:
             names = {f"{name}.amazonaws.com" for name in (model.endpoint_prefix, model.signing_name)}
             assert get_event_source(spec.name) in names, spec.name
     assert get_event_source("AWS::NetworkFirewall::Firewall") == "network-firewall.amazonaws.com"
+    assert get_event_source("AWS::ApplicationAutoScaling::ScalableTarget") == "autoscaling.amazonaws.com"
+    assert get_event_source("AWS::Cognito::IdentityPool") == "cognito-identity.amazonaws.com"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNVERIFIED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 USER_POOL_RESOURCE_SERVER = ResourceType(
@@ -44,7 +44,7 @@ IDENTITY_POOL_ROLE_ATTACHMENT = ResourceType(
 
 USER_POOL_IDENTITY_PROVIDER = ResourceType(
     name="AWS::Cognito::UserPoolIdentityProvider",
-    properties={"AttributeMapping": Prop(initial_value=UNKNOWN, evidence="Cognito guide, on usernames")},
+    properties={"AttributeMapping": Prop(initial_value=UNKNOWN, evidence=UNVERIFIED)},
 )
 
 

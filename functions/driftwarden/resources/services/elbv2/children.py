@@ -20,7 +20,8 @@ _LIST_RULES = Call(
     {"ListenerArn": "{id}"},
     result_path="Rules",
     paginate=True,
-    # Only Application Load Balancers and Network Load Balancers have rules.
+    not_configured_codes=("UnsupportedProtocol",),
+    # Only Application Load Balancers and dual-stack Network Load Balancers have rules.
     when=lambda read: "/gwy/" not in read.id,
 )
 _LIST_CERTIFICATES = Call(

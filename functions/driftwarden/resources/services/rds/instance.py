@@ -31,7 +31,7 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED, UNVERIFIED
 from driftwarden.resources.spec.types import Prop, ResourceType, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 
@@ -97,9 +97,7 @@ _PROPERTIES: Final = {
     "AutomaticBackupReplicationRetentionPeriod": Prop(
         unreadable_reason="returned only in the backup's destination region", partly_compared=True
     ),
-    "AvailabilityZone": Prop(
-        controlled_by=accept_if(maintenance.is_zone_failover), evidence="CreateDBInstance reference"
-    ),
+    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=UNVERIFIED),
     "BackupRetentionPeriod": Prop(write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
     "BackupTarget": Prop(),
     "CACertificateIdentifier": Prop(

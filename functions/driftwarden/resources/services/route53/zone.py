@@ -21,6 +21,7 @@ from driftwarden.resources.spec.sources import (
     NOT_IN_RESPONSE,
     RECORDED,
     SCHEMA_DESCRIPTION,
+    UNVERIFIED,
 )
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
@@ -358,11 +359,7 @@ RECORD_SET_GROUP = ResourceType(
 
 HEALTH_CHECK = ResourceType(
     name="AWS::Route53::HealthCheck",
-    properties={
-        "HealthCheckConfig.EnableSNI": Prop(
-            initial_value=UNKNOWN, evidence="HealthCheckConfig reference: with HTTPS"
-        )
-    },
+    properties={"HealthCheckConfig.EnableSNI": Prop(initial_value=UNKNOWN, evidence=UNVERIFIED)},
 )
 
 
