@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import boto3
@@ -11,6 +12,7 @@ import pytest
 from driftwarden.core.errors import StateConflict
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.remediation.accept import AcceptPlan, accept
+from driftwarden.remediation.planner import plan_stack
 from driftwarden.state import LockOperation
 from tests.lifecycle.conftest import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox
 
@@ -253,3 +255,11 @@ def test_document_returned_under_an_alias_is_accepted(sandbox: Sandbox, as_strin
     (name,) = definition
     stored = sandbox.document["resources"]["Machine"]["properties"][name]
     assert (json.loads(stored) if isinstance(stored, str) else stored) == live
+
+
+def test_revert_plan_warns_if_acceptances_are_unreadable(sandbox: Sandbox) -> None:
+    url = sandbox.client("sqs").create_queue(QueueName="jobs", Attributes={"DelaySeconds": "9"})["QueueUrl"]
+    sandbox.record("Jobs", "AWS::SQS::Queue", url, {"DelaySeconds": 5}, observed=False)
+    state = replace(sandbox.state, acceptances_error="access denied")
+    (resource,) = plan_stack(sandbox.scan_in_detail(state)).resources
+    assert "may revert a change that was accepted" in resource.warnings[0]

@@ -174,6 +174,7 @@ class _ResourcePlanner:
         self.baseline = baseline
         self.live = live
         self.context: ComparisonContext = scanner.context
+        self.acceptances_error = scanner.state.acceptances_error
         self.finding = finding
         self.physical_id = physical_id
         self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
@@ -280,6 +281,8 @@ class _ResourcePlanner:
         )
 
     def _iter_warnings(self) -> Iterator[str]:
+        if self.acceptances_error:
+            yield "the accepted values could not be loaded, so this may revert a change that was accepted"
         yield from preconditions.list_warnings(self.record, self.desired, self.live)
         for change in self.finding.changes:
             if change.kind is ChangeKind.TEMPLATE_MISMATCH and change.path[0] in self.desired.drifted:
