@@ -37,7 +37,8 @@ def build_archive(emulator: Emulator) -> Stack:
     properties = {"RoleName": "archive-reader", "Path": "/archive/", "AssumeRolePolicyDocument": _TRUST}
     stack.add("Reader", "AWS::IAM::Role", "archive-reader", properties)
     topic = client("sns").create_topic(Name="archive-notices")["TopicArn"]
-    stack.add("Notices", "AWS::SNS::Topic", topic, {"TopicName": "archive-notices"})
+    missing = {"Subscription": [{"Protocol": "sqs", "Endpoint": "arn:aws:sqs:::notices"}]}
+    stack.add("Notices", "AWS::SNS::Topic", topic, {"TopicName": "archive-notices", **missing})
     settings = {
         **{"FunctionName": "archive-exporter", "Runtime": "python3.13", "Handler": "index.handler"},
         "Role": client("iam").get_role(RoleName="archive-reader")["Role"]["Arn"],
@@ -65,7 +66,7 @@ def build_archive(emulator: Emulator) -> Stack:
     client("ssm").put_parameter(Name="/archive/retention", Value="ten years", Type="String")
     properties = {"Name": "/archive/retention", "Type": "String", "Value": "ten years"}
     stack.add("Retention", "AWS::SSM::Parameter", "/archive/retention", properties)
-    stack.captured["Notices"] = {"Subscription": [{"Protocol": "sqs", "Endpoint": "arn:aws:sqs:::notices"}]}
+    stack.captured["Notices"] = missing
     return stack
 
 

@@ -102,7 +102,7 @@ def test_a_clean_stack_raises_no_alert(scenario: Scenario) -> None:
 
 
 def test_the_command_line_says_the_same_and_exits_with_1(scenario: Scenario) -> None:
-    result = _run_drift(scenario.emulator, "--all", "--json")
+    result = _run_drift(scenario.emulator, "--all", "--strict", "--json")
     assert result.returncode == 1
     assert set().union(*map(_list_findings, json.loads(result.stdout))) == EXPECTED
     human = _run_drift(scenario.emulator, "--all")

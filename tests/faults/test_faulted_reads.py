@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -109,8 +110,16 @@ def find_wrong_findings(report: StackReport, expected_report: StackReport) -> li
     return [
         f"{f.logical_id}: {f.outcome} {f.reason} {f.changes}"
         for f in report.findings
-        if f != expected[f.logical_id] and not names_its_operation(f)
+        if f != expected[f.logical_id]
+        and not names_its_operation(f)
+        and not lacks_only_children(f, expected[f.logical_id])
     ]
+
+
+def lacks_only_children(finding: Finding, expected: Finding) -> bool:
+    """Return whether the resource has its expected drift, and only a child listing failed."""
+    is_incomplete = bool(finding.uncompared_paths and finding.cause)
+    return is_incomplete and replace(finding, uncompared_paths=(), cause=None, reason="") == expected
 
 
 def names_its_operation(finding: Finding) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from typing import Any
+from unittest.mock import ANY
 
 import boto3
 import pytest
@@ -48,7 +49,15 @@ def test_drift_produces_alert(
     assert response["exitStatus"] == 1
     (alert,) = world.alerts()
     assert json.loads(alert["Message"])["changes"] == [
-        {"logicalId": "Orders", "type": "AWS::SQS::Queue", "path": "VisibilityTimeout", "from": 30, "to": 120}
+        {
+            "logicalId": "Orders",
+            "type": "AWS::SQS::Queue",
+            "path": "VisibilityTimeout",
+            "from": 30,
+            "to": 120,
+            "physicalId": "https://sqs.us-east-1.amazonaws.com/123456789012/orders",
+            "consoleUrl": ANY,
+        }
     ]
     assert world.report(response["report"])["state"]["key"] == "cdkd/Shop/us-east-1/state.json"
 
