@@ -211,7 +211,7 @@ def test_refuses_to_remove_web_acl(distribution: Distribution) -> None:
     distribution.edit(WebACLId="arn:aws:wafv2:us-east-1:123456789012:global/webacl/firewall/1")
     (refused,) = distribution.sandbox.plan().refused
     assert refused.kind is RefusalKind.REFUSED
-    assert "firewall policy" in refused.reason
+    assert "Firewall Manager" in refused.reason
 
 
 def test_reverts_identity_comment() -> None:

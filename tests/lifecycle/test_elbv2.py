@@ -229,7 +229,8 @@ def test_declared_targets_are_registered_before_others_are_deregistered(
     elb_setup: LoadBalancerFixture,
 ) -> None:
     elb, arn = elb_setup.elb, elb_setup.create_target_group()
-    declared, other = {"Id": "10.0.97.5", "Port": 80}, {"Id": "10.0.97.6", "Port": 80}
+    # No ports: moto does not return them, which would be a template mismatch.
+    declared, other = {"Id": "10.0.97.5"}, {"Id": "10.0.97.6"}
     elb.register_targets(TargetGroupArn=arn, Targets=[declared])
     elb_setup.sandbox.record("Targets", TARGET_GROUP, arn, {"Targets": [declared]})
     before = elb_setup.sandbox.read("Targets")

@@ -223,7 +223,10 @@ class TestFunction:
     )
     def test_deploy_only_property_is_refused_and_rest_reverted(self, name: str, value: Any) -> None:
         observed = {**self.sandbox.read("Worker"), "Timeout": 5, name: value}
-        self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME, observedProperties=observed)
+        template = {"FunctionName": observed["FunctionName"]}
+        self.sandbox.record(
+            "Worker", "AWS::Lambda::Function", "worker", template, observedProperties=observed
+        )
         self.sandbox.clear_calls()
         (refusal,) = self.sandbox.plan().refused
         assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
@@ -389,7 +392,7 @@ class TestPermission:
         template = {**NAME, "Action": "lambda:InvokeFunction", "Principal": "events.amazonaws.com"}
         recorded = {**self.sandbox.read("Permission"), **observed}
         self.sandbox.record(
-            "Permission", "AWS::Lambda::Permission", "allow", template, observedProperties=recorded
+            "Permission", "AWS::Lambda::Permission", "allow", template | observed, observedProperties=recorded
         )
         self.sandbox.clear_calls()
         (refusal,) = self.sandbox.plan().refused

@@ -224,7 +224,7 @@ class TestBucketPolicy:
     def test_policy_of_another_bucket_is_refused(self, policy: BucketFixture) -> None:
         observed = {**policy.sandbox.read("Policy"), "Bucket": "another"}
         policy.sandbox.record(
-            "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET}, observedProperties=observed
+            "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": "another"}, observedProperties=observed
         )
         (refusal,) = policy.sandbox.plan().refused
         assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
