@@ -229,8 +229,7 @@ def test_declared_targets_are_registered_before_others_are_deregistered(
     elb_setup: LoadBalancerFixture,
 ) -> None:
     elb, arn = elb_setup.elb, elb_setup.create_target_group()
-    # No ports: moto does not return them, which would be a template mismatch.
-    declared, other = {"Id": "10.0.97.5"}, {"Id": "10.0.97.6"}
+    declared, other = {"Id": "10.0.97.5", "Port": 80}, {"Id": "10.0.97.6", "Port": 80}
     elb.register_targets(TargetGroupArn=arn, Targets=[declared])
     elb_setup.sandbox.record("Targets", TARGET_GROUP, arn, {"Targets": [declared]})
     before = elb_setup.sandbox.read("Targets")
@@ -402,3 +401,14 @@ def test_tls_options_are_reset_explicitly() -> None:
             {"ListenerArn": LISTENER, "AlpnPolicy": ["None"], "MutualAuthentication": {"Mode": "off"}},
         )
     ]
+
+
+def test_declared_default_port_that_cdkd_omits_is_no_mismatch(elb_setup: LoadBalancerFixture) -> None:
+    arn, declared = elb_setup.create_target_group(), {"Id": "10.0.97.5", "Port": 80}
+    elb_setup.elb.register_targets(TargetGroupArn=arn, Targets=[declared])
+    captured = {"Targets": [{"Id": "10.0.97.5"}]}
+    elb_setup.sandbox.record(
+        "Targets", TARGET_GROUP, arn, {"Targets": [declared]}, observedProperties=captured
+    )
+    (finding,) = elb_setup.sandbox.scan().findings
+    assert finding.changes == finding.mismatches == ()

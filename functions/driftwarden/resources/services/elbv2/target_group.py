@@ -48,6 +48,11 @@ def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[st
         result["Port"] = target["Port"]
     if context.get("main.TargetType") == "ip" and target.get("AvailabilityZone") not in (None, "all"):
         result["AvailabilityZone"] = target["AvailabilityZone"]
+    # cdkd omits a default port or zone. Keep declared ones, or they would look like a template mismatch.
+    for declared in context.get("props.Targets", []):
+        fields = pick("Id", "Port", "AvailabilityZone")(declared)
+        if all(str(target.get(name)) == str(value) for name, value in fields.items()):
+            result |= {name: target[name] for name in fields}
     if target.get("QuicServerId") and context.record.observed is None:
         result["QuicServerId"] = target["QuicServerId"]  # cdkd does not capture it
     return result
