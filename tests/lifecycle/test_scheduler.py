@@ -102,7 +102,7 @@ def test_unset_fields_are_omitted() -> None:
 @pytest.mark.parametrize("field", ["Target", "ScheduleExpression", "FlexibleTimeWindow"])
 def test_removing_required_field_is_refused(sandbox: Sandbox, field: str) -> None:
     sandbox.settings = ScanSettings(undeclared="drift")
-    schedule = ScheduleFixture(sandbox)
+    schedule = ScheduleFixture(sandbox, FlexibleTimeWindow={"Mode": "FLEXIBLE", "MaximumWindowInMinutes": 5})
     observed = {**sandbox.read("Nightly"), field: {}}
     sandbox.record(
         "Nightly", "AWS::Scheduler::Schedule", "nightly", {"GroupName": "shop"}, observedProperties=observed

@@ -15,7 +15,7 @@ TEMPLATE = {
     "QueueName": "orders",
     "VisibilityTimeout": 60,
     "MessageRetentionPeriod": 345600,
-    "Tags": [{"Key": "team", "Value": "shop"}],
+    "Tags": [{"Key": "cost", "Value": "7"}, {"Key": "team", "Value": "shop"}],
 }
 POLICY = {
     "Version": "2012-10-17",
@@ -212,8 +212,9 @@ def test_subscription_is_updated_in_place(sandbox: Sandbox, topic: str) -> None:
 
 
 def test_create_only_property_is_refused_and_rest_reverted(sandbox: Sandbox, queue: str) -> None:
-    observed = {**sandbox.read("Queue"), "QueueName": "another", "VisibilityTimeout": 5}
-    sandbox.record("Queue", "AWS::SQS::Queue", queue, TEMPLATE, observedProperties=observed)
+    expected = {"QueueName": "another", "VisibilityTimeout": 5}
+    observed = {**sandbox.read("Queue"), **expected}
+    sandbox.record("Queue", "AWS::SQS::Queue", queue, {**TEMPLATE, **expected}, observedProperties=observed)
     plan = sandbox.plan()
     (refusal,) = plan.refused
     assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
