@@ -39,9 +39,9 @@ def get_traces(
         ("SQS::Queue", "DelaySeconds", 0, None, "unset property", "resources/services/sqs.py"),
         ("ECS::Service", "Cluster", "c", "arn:aws:ecs:eu-west-1:111122223333:cluster/c", "ARN", "schema"),
         ("ECS::Service", "PlatformVersion", "LATEST", "1.4.0", "LATEST", "resources/services/ecs/service.py"),
-        ("ECS::TaskDefinition", "Memory", "1 GB", "1024", "with its unit", "ecs/task_definition.py"),
+        ("ECS::TaskDefinition", "Memory", "1 GB", "1024", "with or without a unit", "ecs/task_definition.py"),
         ("EC2::SecurityGroup", "SecurityGroupIngress", [{"IpProtocol": "6"}], [{"IpProtocol": "tcp"}],
-         "no meaning", "resources/services/ec2/security_group.py"),
+         "an unordered list", "resources/services/ec2/security_group.py"),
         ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "n", None, "may omit", "schema"),
     ],
 )  # fmt: skip
@@ -57,7 +57,7 @@ def test_accepted_difference_names_rule_and_file(
 def test_drift_names_comparison_kind() -> None:
     trace = get_traces("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "2 GB"})["Memory"]
     assert not trace["accepted"]
-    assert "with its unit" in trace["rule"]
+    assert "with or without a unit" in trace["rule"]
     assert trace["declared"] == "resources/services/ecs/task_definition.py"
 
 
