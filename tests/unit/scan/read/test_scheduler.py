@@ -115,3 +115,16 @@ def test_sleeping_jobs_do_not_block_others(monkeypatch: pytest.MonkeyPatch) -> N
     assert len(waiting) > MAX_ACTIVE_THREADS
     scheduler.run_all([*waiting, _make_job("s3", release.set)])
     assert release.is_set()
+
+
+def test_unprocessed_events_of_an_earlier_run_are_discarded() -> None:
+    both_started = threading.Barrier(2)
+
+    def fail() -> None:
+        both_started.wait()
+        raise LookupError
+
+    scheduler = ReadScheduler()
+    with pytest.raises(LookupError):
+        scheduler.run_all([ReadJob(service="sqs", region="r", calls=1, run=fail) for _ in range(2)])
+    assert scheduler.run_all([ReadJob(service="sqs", region="r", calls=1, run=lambda: 7)]) == [7]
