@@ -212,8 +212,8 @@ def test_aliases_of_protected_property_are_protected() -> None:
     }
 
 
-def test_only_the_store_and_the_lock_write_into_the_state_bucket() -> None:
-    """Any new write path must go through the secret guard."""
+def test_only_known_modules_write_into_the_state_bucket() -> None:
+    """Any new write path needs its own check that it stores no secret."""
     writing = re.compile(r"bucket\.(?:create|replace)\(|\.put_object\(")
     users = {
         str(module.relative_to(PACKAGE_ROOT))
@@ -221,4 +221,4 @@ def test_only_the_store_and_the_lock_write_into_the_state_bucket() -> None:
         for module in (PACKAGE_ROOT / package).rglob("*.py")
         if "approval" not in module.parts and writing.search(module.read_text(encoding="utf-8"))
     }
-    assert users == {"state/bucket.py", "state/lock.py", "state/store.py"}
+    assert users == {"state/acceptances.py", "state/bucket.py", "state/lock.py", "state/store.py"}

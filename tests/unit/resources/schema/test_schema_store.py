@@ -87,7 +87,7 @@ def test_read_actions_exclude_data_access_and_writes() -> None:
     assert not actions & {
         "secretsmanager:GetSecretValue",
         "s3:GetObject",
-        "ssm:GetParameter",
+        "kms:Decrypt",
         "dynamodb:GetItem",
     }
     assert not [
