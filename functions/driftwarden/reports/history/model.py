@@ -92,8 +92,8 @@ class TrackedFinding(LenientModel):
         from_snapshot: True if it was detected by comparing with a snapshot.
         is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
         accepted_by: The principal whose acceptance closed it.
-        alerted: What subscribers were last told; None if they know of no open finding.
-        unconfirmed_by: Id of a scan or revert that may have told subscribers something other than `alerted`.
+        alerted: The finding as of its last alert; None if it was never alerted, or its end was alerted.
+        unconfirmed_by: Id of a scan or revert whose notification may have made `alerted` outdated.
         delivered: Fingerprint of the last delivered update, by sink name.
     """
 
