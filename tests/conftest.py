@@ -7,6 +7,7 @@ import binascii
 import contextlib
 import gc
 import html
+import logging
 import os
 import re
 import time
@@ -59,6 +60,17 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
         monkeypatch.setattr(botocore.endpoint, "time", clock)
         monkeypatch.setattr(quotas, "time", clock)
         monkeypatch.setattr(scheduler, "time", clock)
+
+
+@pytest.fixture(autouse=True)
+def restore_loggers() -> Iterator[None]:
+    """Undo the process-wide logging setup of the Lambda runtime, which would hide later CLI warnings."""
+    loggers = map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))
+    saved = [(logger, [*logger.handlers], logger.level, logger.propagate) for logger in loggers]
+    yield
+    for logger, handlers, level, propagate in saved:
+        logger.handlers, logger.propagate = handlers, propagate
+        logger.setLevel(level)
 
 
 def unescape(text: str) -> Iterator[str]:

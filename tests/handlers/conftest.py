@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import json
-import logging
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -103,10 +102,6 @@ def world(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -
         monkeypatch.setenv(name, value)
     log = io.StringIO()
     monkeypatch.setattr(runtime.logger.registered_handler, "stream", log)
-    for name in ("driftwarden", "botocore", "boto3", "urllib3"):
-        for attribute in ("handlers", "level", "propagate"):
-            library = logging.getLogger(name)
-            monkeypatch.setattr(library, attribute, getattr(library, attribute))
     with mock_aws():
         yield ScannerHarness(log, capsys)
     runtime.redactor.clear()

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import io
-import logging
 import os
 from collections.abc import Callable, Iterator, Mapping
-from copy import copy
 from functools import cache
 
 import pytest
@@ -23,7 +21,6 @@ from tests.leaks.harness import REGION, REPORTS_BUCKET, LeakHarness, build_api_i
 from tests.leaks.pattern_canaries import CANARY_MARKER
 from tests.support.step_functions import ACCOUNT, MACHINES
 
-LIBRARIES = ("", "driftwarden", "botocore", "boto3", "urllib3")
 CACHED_VARIANTS = cache(generate_variants)
 """Cached because every test registers the same secrets."""
 
@@ -70,10 +67,6 @@ def harness(
         driftwarden.remediation.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
     )
     monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
-    for name in LIBRARIES:
-        library = logging.getLogger(name)
-        for attribute in ("handlers", "level", "propagate"):
-            monkeypatch.setattr(library, attribute, copy(getattr(library, attribute)))
     with mock_aws():
         harness = LeakHarness(log, capsys)
         monkeypatch.setattr(BaseClient, "_make_api_call", build_api_interceptor(harness))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import logging
 
 import pytest
 
@@ -27,10 +26,6 @@ def _environment(monkeypatch: pytest.MonkeyPatch) -> None:
     }.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(logger.registered_handler, "stream", io.StringIO())
-    # The handler reconfigures these loggers; restore them afterwards.
-    for library in map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3")):
-        for attribute in ("handlers", "level", "propagate"):
-            monkeypatch.setattr(library, attribute, getattr(library, attribute))
 
 
 @pytest.fixture
