@@ -13,7 +13,7 @@ from driftwarden.remediation.approval.execution_verifier import (
     STOPPED_STATUSES,
     ExecutionInfo,
 )
-from driftwarden.remediation.approval.identity import lookup_execution_caller, parse_identity
+from driftwarden.remediation.approval.identity import look_up_execution_caller, parse_identity
 from driftwarden.remediation.approval.keys import build_request_name, build_run_name
 from driftwarden.remediation.approval.notification import (
     NotificationLinks,
@@ -193,7 +193,7 @@ def _resolve_identities(
                 str(execution), environment.revert_arn, environment.decide_arn
             )
             identities[name] = parse_identity(
-                lookup_execution_caller(environment.clients, source.arn, source.started_at)
+                look_up_execution_caller(environment.clients, source.arn, source.started_at)
             ).arn
         except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
             logger.warning("Failed to identify the %s: %s", name, error)

@@ -86,7 +86,7 @@ class ScanRunner:
         self._bucket = ReportBucket(
             clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )
-        self._snapshots = SnapshotStore(clients, self._bucket, environment.memory_key)
+        self._snapshots = SnapshotStore(clients, self._bucket, environment.snapshot_key_arn)
         self._attributor: Attributor | None = None
         topic, owner_topic_prefix = environment.alerts_topic_arn, environment.owner_topics
         self._publisher = ReportPublisher(

@@ -100,7 +100,7 @@ def _revert(gate: GateDriver, progress: ProgressPrinter) -> bool:
     """Approve one of Network's two drifted resources, and return whether only that one was reverted."""
     progress.print_step("Request a revert of Network. The approvers receive this plan")
     run = gate.open("Network")
-    progress.print_detail(gate.render_notification("approvalWanted", run))
+    progress.print_detail(gate.render_notification("approvalRequested", run))
 
     progress.print_step("Approve only WebGroup, by starting the `decide` state machine with this input")
     decision = {

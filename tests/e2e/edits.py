@@ -32,8 +32,8 @@ def _add_admin_policy(emulator: Emulator, role: str) -> None:
 
 
 def _open_ssh(emulator: Emulator, group: str) -> None:
-    world = {"CidrIp": "0.0.0.0/0", "Description": "temporary"}
-    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [world]}
+    anywhere = {"CidrIp": "0.0.0.0/0", "Description": "temporary"}
+    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [anywhere]}
     emulator.client("ec2").authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
 
 
@@ -110,7 +110,7 @@ EDITS: Final = (
     Edit(
         stack="Network",
         logical_id="WebGroup",
-        description="open ssh to the whole world in the web security group",
+        description="open ssh to the internet in the web security group",
         path="SecurityGroupIngress",
         apply=_open_ssh,
     ),
@@ -125,6 +125,6 @@ EDITS: Final = (
 """An empty path means that the resource is deleted."""
 
 
-def apply_edits(emulator: Emulator, world: SampleStacks) -> None:
+def apply_edits(emulator: Emulator, samples: SampleStacks) -> None:
     for edit in EDITS:
-        edit.apply(emulator, world.get_physical_id(edit.stack, edit.logical_id))
+        edit.apply(emulator, samples.get_physical_id(edit.stack, edit.logical_id))

@@ -50,7 +50,7 @@ class GateDriver:
         run = PendingRun(
             plan_id=plan["planId"], number=plan["number"], execution=output["run"]["ExecutionArn"]
         )
-        self.wait_for_notification("approvalWanted", run)
+        self.wait_for_notification("approvalRequested", run)
         return run
 
     def decide(self, run: PendingRun, decision: str, **overrides: Any) -> dict[str, Any]:
@@ -105,7 +105,7 @@ class GateDriver:
     def render_notification(self, kind: str, run: PendingRun) -> str:
         """Render a notification as e-mail text."""
         body = self.wait_for_notification(kind, run).body
-        return render_approval_text(body) if kind == "approvalWanted" else render_outcome_text(body)
+        return render_approval_text(body) if kind == "approvalRequested" else render_outcome_text(body)
 
     def invoke(self, function: str, event: dict[str, Any]) -> str:
         """Invoke a gate function directly and return its error message."""

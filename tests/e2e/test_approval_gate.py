@@ -39,7 +39,7 @@ class Scenario:
     """The results of the scenario's steps, in order."""
 
     operators: GateDriver
-    world: SampleStacks
+    samples: SampleStacks
     subset: FinishedRun
     tags_after_removal: dict[str, str]
     reopened: dict[str, Any]
@@ -62,14 +62,14 @@ class Scenario:
 @pytest.fixture(scope="module")
 def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world = SampleStacks(emulator)
-        world.build()
-        world.add(build_archive(emulator))
+        samples = SampleStacks(emulator)
+        samples.build()
+        samples.add(build_archive(emulator))
         operators = GateDriver(emulator=emulator, deployment=deployed(emulator))
-        yield _run_scenario(emulator, world, operators)
+        yield _run_scenario(emulator, samples, operators)
 
 
-def _run_scenario(emulator: Emulator, world: SampleStacks, operators: GateDriver) -> Scenario:
+def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriver) -> Scenario:
     refused: dict[str, dict[str, Any]] = {}
     _edit_ledger(emulator)
     run = operators.open("Ledger")
@@ -92,7 +92,7 @@ def _run_scenario(emulator: Emulator, world: SampleStacks, operators: GateDriver
     currency = _get_currency(emulator)
 
     for edit in (edit for edit in EDITS if edit.logical_id in ("Worker", "Invoices")):
-        edit.apply(emulator, world.get_physical_id(edit.stack, edit.logical_id))
+        edit.apply(emulator, samples.get_physical_id(edit.stack, edit.logical_id))
     run = operators.open("Shop")
     _set_log_level(emulator, "trace")
     operators.decide(run, "approve", resources=["Invoices", "Worker"], removals=["Invoices"])
@@ -128,7 +128,7 @@ def _run_scenario(emulator: Emulator, world: SampleStacks, operators: GateDriver
     calls["execution after the time"] = operators.invoke("Executor", _build_execute_event(waiting))
     return Scenario(
         operators=operators,
-        world=world,
+        samples=samples,
         subset=subset,
         tags_after_removal=tags,
         reopened=reopened,
@@ -219,7 +219,7 @@ def test_an_approval_of_one_resource_reverts_it_and_leaves_exactly_the_other(sce
 
 
 def test_undeclared_value_is_removed_when_its_removal_is_approved(scenario: Scenario) -> None:
-    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.subset.run)
+    notification = scenario.operators.wait_for_notification("approvalRequested", scenario.subset.run)
     (offered,) = notification.body["removals"]
     assert (offered["logicalId"], offered["items"][0]["how"]) == ("Audit", "UntagResource")
     assert scenario.tags_after_removal == {}
@@ -231,7 +231,7 @@ def test_reverted_resource_is_verified(scenario: Scenario) -> None:
 
 
 def test_approval_request_has_changes_reason_expiry_and_decision_input(scenario: Scenario) -> None:
-    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.subset.run)
+    notification = scenario.operators.wait_for_notification("approvalRequested", scenario.subset.run)
     assert notification.subject == "[revert] Ledger us-east-1: 2 resources to approve"
     changes = {r["logicalId"]: r["changes"] for r in notification.body["resources"]}
     assert changes == {
@@ -269,7 +269,7 @@ def test_a_decision_that_cannot_be_taken_fails_with_its_reason(
 
 @pytest.mark.parametrize("name", REFUSALS)
 def test_approval_request_explains_each_refusal(scenario: Scenario, name: str) -> None:
-    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.refusals.run)
+    notification = scenario.operators.wait_for_notification("approvalRequested", scenario.refusals.run)
     notified = {item["logicalId"]: item for item in notification.body["refused"]}
     assert notified.keys() == REFUSALS.keys()
     kind, message = REFUSALS[name]
@@ -350,7 +350,7 @@ def test_unrequested_run_sends_no_approval_request(scenario: Scenario) -> None:
     requested = [
         n
         for n in scenario.operators.notifications
-        if n.body["kind"] == "approvalWanted" and n.body["number"] == 77
+        if n.body["kind"] == "approvalRequested" and n.body["number"] == 77
     ]
     assert requested == []
 
@@ -396,7 +396,7 @@ def test_task_tokens_are_stored_under_approvals_and_nowhere_else(scenario: Scena
 def test_the_command_line_goes_through_the_same_gate(scenario: Scenario) -> None:
     operators = scenario.operators
     (edit,) = (edit for edit in EDITS if edit.logical_id == "WebGroup")
-    edit.apply(operators.emulator, scenario.world.get_physical_id("Network", "WebGroup"))
+    edit.apply(operators.emulator, scenario.samples.get_physical_id("Network", "WebGroup"))
     requested = operators.run_cli("revert", "request", "Network", "--reason", "close ssh", "--json")
     plan_id = json.loads(requested.out)["planId"]
     deadline = time.monotonic() + APPROVAL_TIMEOUT_SECONDS

@@ -27,13 +27,13 @@ class Scenario:
     """A deployment after its first scan."""
 
     emulator: Emulator
-    world: SampleStacks
+    samples: SampleStacks
     deployment: Deployment
 
     def edit(self, logical_id: str) -> None:
         """Change a resource by hand."""
         edit = next(edit for edit in EDITS if (edit.stack, edit.logical_id) == (STACK, logical_id))
-        edit.apply(self.emulator, self.world.get_physical_id(STACK, logical_id))
+        edit.apply(self.emulator, self.samples.get_physical_id(STACK, logical_id))
 
     def send_event(self, source: str, name: str, parameters: dict[str, Any]) -> None:
         """Send a CloudTrail event to the rule's target queue. Only AWS can put such an event on the bus."""
@@ -94,18 +94,18 @@ class Scenario:
 @pytest.fixture(scope="module")
 def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world = SampleStacks(emulator)
-        world.build()
+        samples = SampleStacks(emulator)
+        samples.build()
         deployment = deployed(emulator)
         assert deployment.scan(STACK)["exitStatus"] == 0
-        yield Scenario(emulator=emulator, world=world, deployment=deployment)
+        yield Scenario(emulator=emulator, samples=samples, deployment=deployment)
 
 
 def test_change_event_triggers_a_partial_scan_and_an_alert(scenario: Scenario) -> None:
     latest = scenario.deployment.get_latest_report(STACK)
     scenario.edit("Invoices")
     scenario.edit("Worker")
-    bucket = scenario.world.get_physical_id(STACK, "Invoices")
+    bucket = scenario.samples.get_physical_id(STACK, "Invoices")
     scenario.send_event("s3", "PutBucketVersioning", {"bucketName": bucket, "VersioningConfiguration": {}})
     alert = scenario.deployment.wait_for_alerts({STACK})[STACK]
     assert (alert.body["kind"], alert.body["change"]) == ("drift", "new")
@@ -136,7 +136,7 @@ def test_scan_is_postponed_during_a_deploy(scenario: Scenario) -> None:
         Bucket=STATE_BUCKET, Key=f"cdkd/{STACK}/{REGION}/lock.json", Body=json.dumps(lock)
     )
     scenario.send_event(
-        "iam", "PutRolePolicy", {"roleName": scenario.world.get_physical_id(STACK, "WorkerRole")}
+        "iam", "PutRolePolicy", {"roleName": scenario.samples.get_physical_id(STACK, "WorkerRole")}
     )
     deadline = time.monotonic() + _TIMEOUT_SECONDS
     while not scenario.count_delayed_messages():

@@ -26,7 +26,7 @@ class Scenario:
     """A deployment after out-of-band edits and a scheduled scan."""
 
     emulator: Emulator
-    world: SampleStacks
+    samples: SampleStacks
     deployment: Deployment
     untouched: subprocess.CompletedProcess[str]
     alerts: dict[str, Alert]
@@ -35,15 +35,15 @@ class Scenario:
 @pytest.fixture(scope="module")
 def scenario(synthesized: Callable[[Deployment], Path]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world, deployment = SampleStacks(emulator), Deployment(emulator)
-        world.build()
+        samples, deployment = SampleStacks(emulator), Deployment(emulator)
+        samples.build()
         untouched = _run_drift(emulator, "--all", "--json")
         deployment.deploy(synthesized(deployment))
-        apply_edits(emulator, world)
-        deployment.scan_every_minute(world.stacks)
+        apply_edits(emulator, samples)
+        deployment.scan_every_minute(samples.stacks)
         alerts = deployment.wait_for_alerts(set(DRIFTED))
         yield Scenario(
-            emulator=emulator, world=world, deployment=deployment, untouched=untouched, alerts=alerts
+            emulator=emulator, samples=samples, deployment=deployment, untouched=untouched, alerts=alerts
         )
 
 
@@ -81,11 +81,11 @@ def test_freshly_deployed_stacks_are_clean(scenario: Scenario) -> None:
 
 def test_the_schedule_reports_every_edit_to_s3_and_nothing_else(scenario: Scenario) -> None:
     found = set()
-    for stack in scenario.world.stacks:
+    for stack in scenario.samples.stacks:
         document = scenario.deployment.get_latest_report(stack)
         found |= _list_findings(document["report"])
         assert document["exitStatus"] == (1 if stack in DRIFTED else 0)
-        assert document["summary"]["resources"] == len(scenario.world.stacks[stack].resources)
+        assert document["summary"]["resources"] == len(scenario.samples.stacks[stack].resources)
     assert found == EXPECTED
 
 

@@ -30,7 +30,7 @@ class Scenario:
     """A deployment after out-of-band edits and one fleet run."""
 
     emulator: Emulator
-    world: SampleStacks
+    samples: SampleStacks
     deployment: Deployment
     run: dict[str, Any]
 
@@ -41,11 +41,11 @@ class Scenario:
 @pytest.fixture(scope="module")
 def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world = SampleStacks(emulator)
-        world.build()
+        samples = SampleStacks(emulator)
+        samples.build()
         deployment = deployed(emulator)
-        apply_edits(emulator, world)
-        yield Scenario(emulator=emulator, world=world, deployment=deployment, run=run_fleet(emulator))
+        apply_edits(emulator, samples)
+        yield Scenario(emulator=emulator, samples=samples, deployment=deployment, run=run_fleet(emulator))
 
 
 def run_fleet(emulator: Emulator) -> dict[str, Any]:
@@ -65,7 +65,10 @@ def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scenario: S
     states = scenario.emulator.client("stepfunctions")
     (map_run,) = states.list_map_runs(executionArn=scenario.run["executionArn"])["mapRuns"]
     counts = states.describe_map_run(mapRunArn=map_run["mapRunArn"])["itemCounts"]
-    assert (counts["total"], counts["succeeded"]) == (len(scenario.world.stacks), len(scenario.world.stacks))
+    assert (counts["total"], counts["succeeded"]) == (
+        len(scenario.samples.stacks),
+        len(scenario.samples.stacks),
+    )
 
 
 def test_fleet_verdicts_match_the_cli(scenario: Scenario) -> None:
@@ -96,6 +99,6 @@ def test_fleet_report_lists_every_stack_by_severity(scenario: Scenario) -> None:
     found = s3.get_object(Bucket=bucket, Key="fleets/everything/latest.json")
     report = json.loads(found["Body"].read())
     names = [row["stack"] for row in report["stacks"]]
-    assert set(names) == set(scenario.world.stacks)
+    assert set(names) == set(scenario.samples.stacks)
     assert set(names[: len(DRIFTED)]) == DRIFTED
     assert not [item for item in report["unreadable"] if "fleet everything" in item["source"]]

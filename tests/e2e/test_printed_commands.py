@@ -73,7 +73,7 @@ def request(gate: GateDriver, text: str, label: str) -> tuple[PendingRun, str]:
         number=output["plan"]["number"],
         execution=output["run"]["ExecutionArn"],
     )
-    return pending, gate.render_notification("approvalWanted", pending)
+    return pending, gate.render_notification("approvalRequested", pending)
 
 
 def finish(gate: GateDriver, pending: PendingRun, kind: str) -> str:

@@ -21,13 +21,13 @@ SECRET = "correct-horse/battery+staple"
 class MemberAccount:
     """A member account with three empty stacks and a role that can be made to fail."""
 
-    def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.world = world
+    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
         self.role_denied = True
-        world.s3.create_bucket(Bucket="state")
+        harness.s3.create_bucket(Bucket="state")
         for stack in STACKS:
             state = {"version": 8, "stackName": stack, "region": "us-east-1", "resources": {}, "outputs": {}}
-            world.s3.put_object(Bucket="state", Key=build_state_key(stack), Body=json.dumps(state))
+            harness.s3.put_object(Bucket="state", Key=build_state_key(stack), Body=json.dumps(state))
         real = BaseClient._make_api_call
 
         def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
@@ -41,14 +41,14 @@ class MemberAccount:
         """Scan every stack and return the published alerts."""
         for stack in STACKS:
             event = {"stack": stack, "region": "us-east-1", "roleArn": ROLE, "stateBucket": "state"}
-            self.world.invoke(event)
-        return [json.loads(alert["Message"]) for alert in self.world.alerts()]
+            self.harness.invoke(event)
+        return [json.loads(alert["Message"]) for alert in self.harness.alerts()]
 
 
 @pytest.fixture
-def account(world: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
+def account(harness: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
     monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
-    return MemberAccount(world, monkeypatch)
+    return MemberAccount(harness, monkeypatch)
 
 
 def test_alerts_once_on_failure_and_once_on_recovery(account: MemberAccount) -> None:
@@ -64,13 +64,13 @@ def test_alerts_once_on_failure_and_once_on_recovery(account: MemberAccount) -> 
 
 def test_reports_failed_scans_and_emits_only_the_duration_metric(account: MemberAccount) -> None:
     account.scan_all()
-    latest = account.world.report(f"latest/{ACCOUNT}/us-east-1/Shop.json")
+    latest = account.harness.report(f"latest/{ACCOUNT}/us-east-1/Shop.json")
     assert (latest["exitStatus"], latest["error"]["class"], "report" in latest) == (
         1,
         "RoleNotAssumed",
         False,
     )
-    metrics = account.world.metrics()
+    metrics = account.harness.metrics()
     assert {name for metric in metrics for name in metric if name.endswith(("Seconds", "Checked"))} == {
         "ScanSeconds"
     }
@@ -96,7 +96,7 @@ def test_failed_alert_is_retried_by_next_scan(
 
 def test_secret_in_error_is_redacted(account: MemberAccount) -> None:
     alerts = account.scan_all()
-    world = account.world
-    everything = [json.dumps(alerts), *map(world.body, world.stored()), world.log(), world.printed()]
+    harness = account.harness
+    everything = [json.dumps(alerts), *map(harness.body, harness.stored()), harness.log(), harness.printed()]
     assert "could not be assumed" in everything[0]
     assert "battery" not in "".join(everything)

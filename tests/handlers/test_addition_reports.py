@@ -25,24 +25,24 @@ def set_policy(stack: ShopStack, condition: str) -> None:
         "Condition": {"StringLike": {"aws:UserAgent": condition}},
     }
     policy = json.dumps({"Version": "2012-10-17", "Statement": [statement] if condition else []})
-    stack.world.sqs.set_queue_attributes(QueueUrl=stack.urls["Orders"], Attributes={"Policy": policy})
+    stack.harness.sqs.set_queue_attributes(QueueUrl=stack.urls["Orders"], Attributes={"Policy": policy})
 
 
 def test_addition_is_in_every_output_without_the_secret_of_another_resource(
-    world: Any, shop: ShopStack, leaks: Callable[[str, str], bool]
+    harness: Any, shop: ShopStack, leaks: Callable[[str, str], bool]
 ) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
-    world.sqs.tag_queue(QueueUrl=shop.urls["Retry"], Tags={"note": SECRET})
+    harness.sqs.tag_queue(QueueUrl=shop.urls["Retry"], Tags={"note": SECRET})
     location = {"Bucket": "state", "Key": f"{STATE_PREFIX}/state.json"}
-    state = json.load(world.s3.get_object(**location)["Body"])
+    state = json.load(harness.s3.get_object(**location)["Body"])
     state["resources"]["Retry"]["properties"]["Tags"] = [
         {"Key": "note", "Value": "{{resolve:secretsmanager:db}}"}
     ]
-    world.s3.put_object(**location, Body=json.dumps(state))
+    harness.s3.put_object(**location, Body=json.dumps(state))
     set_policy(shop, SECRET)
 
     assert shop.scan("Orders")["exitStatus"] == 1
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     outputs = {name: drift("--format", name).output for name in ("text", "json", *FORMATS)}
     outputs["alert"] = alert["Message"]
     outputs["why"] = drift("--why", "Orders").output
@@ -51,24 +51,24 @@ def test_addition_is_in_every_output_without_the_secret_of_another_resource(
     assert [name for name, text in outputs.items() if "QueuePolicy" not in text] == []
     assert shop.scan()["exitStatus"] == 0
     for bucket in ("state", "reports"):
-        for key in (entry["Key"] for entry in world.s3.list_objects_v2(Bucket=bucket)["Contents"]):
-            outputs[key] = world.s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode()
+        for key in (entry["Key"] for entry in harness.s3.list_objects_v2(Bucket=bucket)["Contents"]):
+            outputs[key] = harness.s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode()
     assert [name for name, text in outputs.items() if leaks(text, SECRET)] == []
 
 
 @pytest.mark.parametrize("ending", ["declared", "resolved"])
 def test_alert_says_whether_another_stack_took_over_an_addition(
-    world: Any, shop: ShopStack, ending: str
+    harness: Any, shop: ShopStack, ending: str
 ) -> None:
     set_policy(shop, "billing")
     shop.scan()
-    world.alerts()
+    harness.alerts()
     if ending == "resolved":
         set_policy(shop, "")
     url = shop.urls["Orders" if ending == "declared" else "Retry"]
     row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": {"Queues": [url]}}
     state = {"version": 8, "stackName": "Billing", "region": "us-east-1", "resources": {"Policy": row}}
-    world.s3.put_object(Bucket="state", Key="cdkd/Billing/us-east-1/state.json", Body=json.dumps(state))
+    harness.s3.put_object(Bucket="state", Key="cdkd/Billing/us-east-1/state.json", Body=json.dumps(state))
     shop.scan()
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     assert [item["state"] for item in json.loads(alert["Message"])["over"]] == [ending]

@@ -20,43 +20,43 @@ STATE = f"cdkd/{STACK.name}/{STACK.region}/state.json"
 class ShopStack:
     """A deployed stack with one queue."""
 
-    def __init__(self, world: Any) -> None:
-        self.world = world
+    def __init__(self, harness: Any) -> None:
+        self.harness = harness
         self._number = 0
-        self._queue = world.sqs.create_queue(QueueName="orders")["QueueUrl"]
-        world.s3.create_bucket(Bucket="state")
+        self._queue = harness.sqs.create_queue(QueueName="orders")["QueueUrl"]
+        harness.s3.create_bucket(Bucket="state")
         properties = {"QueueName": "orders", "VisibilityTimeout": 30}
         row = {"physicalId": self._queue, "resourceType": "AWS::SQS::Queue", "properties": properties}
         state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": {"Orders": row}}
-        world.s3.put_object(Bucket="state", Key=STATE, Body=json.dumps(state))
+        harness.s3.put_object(Bucket="state", Key=STATE, Body=json.dumps(state))
 
     def reset(self) -> None:
         """Undo the drift and delete all reports."""
-        for key in self.world.stored():
-            self.world.s3.delete_object(Bucket="reports", Key=key)
+        for key in self.harness.stored():
+            self.harness.s3.delete_object(Bucket="reports", Key=key)
         self.edit(30)
-        self.world.alerts()
+        self.harness.alerts()
 
     def edit(self, seconds: int) -> None:
-        self.world.sqs.set_queue_attributes(
+        self.harness.sqs.set_queue_attributes(
             QueueUrl=self._queue, Attributes={"VisibilityTimeout": str(seconds)}
         )
 
     def create_scanner(self) -> SteppedProgram:
         self._number += 1
         name = f"request-{self._number}"
-        return SteppedProgram(name, lambda: self.world.invoke(EVENT, request_id=name))
+        return SteppedProgram(name, lambda: self.harness.invoke(EVENT, request_id=name))
 
     def receive_alerts(self) -> list[tuple[str, str]]:
         """Return `(kind, change)` for each alert since the last call."""
-        bodies = (json.loads(alert["Message"]) for alert in self.world.alerts())
+        bodies = (json.loads(alert["Message"]) for alert in self.harness.alerts())
         return [(body["kind"], body["change"]) for body in bodies]
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
-    return ShopStack(world)
+    return ShopStack(harness)
 
 
 def assert_succeeded(*programs: SteppedProgram) -> list[dict[str, Any]]:
@@ -66,8 +66,8 @@ def assert_succeeded(*programs: SteppedProgram) -> list[dict[str, Any]]:
 
 def has_orders_open(shop: ShopStack) -> bool:
     """Return whether both the history and the latest report contain the drift."""
-    history = shop.world.report(build_history_key(STACK))
-    latest = shop.world.report(build_latest_key(STACK))
+    history = shop.harness.report(build_history_key(STACK))
+    latest = shop.harness.report(build_latest_key(STACK))
     shown = [row["logicalId"] for row in latest["report"]["drifted"]]
     return "Orders" in json.dumps(history) and shown == ["Orders"]
 
@@ -88,7 +88,7 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     """Edit and rescan after `step` requests of the first scan; return whether it had already finished."""
     shop.reset()
     assert_succeeded(shop.create_scanner().finish())
-    snapshot = shop.world.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"]
+    snapshot = shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"]
     first = shop.create_scanner().advance(step)
     finished = first.finished
     shop.edit(120)
@@ -100,5 +100,5 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     assert alerts.count(("drift", "new")) > alerts.count(("resolved", "resolved")), label
     assert alerts == [("drift", "new")] or not has_lease, label
     assert has_orders_open(shop), label
-    assert shop.world.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"] == snapshot, label
+    assert shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["values"] == snapshot, label
     return finished

@@ -31,8 +31,8 @@ def build_role_arn(account: str) -> str:
 class FleetHarness:
     """Runs a fleet over mocked accounts that each have a state bucket."""
 
-    def __init__(self, world: Any) -> None:
-        self.world = world
+    def __init__(self, harness: Any) -> None:
+        self.harness = harness
         self._runs = 0
         self.event_overrides: dict[str, Any] = {}
         self.started = datetime(2025, 1, 1, tzinfo=UTC)
@@ -74,7 +74,7 @@ class FleetHarness:
         sns, events = boto3.client("sns"), boto3.client("events")
         queue = "arn:aws:sqs:us-east-1:123456789012:"
         for name in ("chat", "events"):
-            self.world.sqs.create_queue(QueueName=name)
+            self.harness.sqs.create_queue(QueueName=name)
         chat = sns.create_topic(Name="chat")["TopicArn"]
         sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=f"{queue}chat")
         events.put_rule(Name="ours", EventPattern=json.dumps({"source": ["driftwarden"]}))
@@ -83,7 +83,7 @@ class FleetHarness:
 
     def receive_message(self, queue: str) -> str:
         """Return the body of the only message in a queue."""
-        (message,) = self.world.sqs.receive_message(QueueUrl=queue)["Messages"]
+        (message,) = self.harness.sqs.receive_message(QueueUrl=queue)["Messages"]
         return str(message["Body"])
 
     def run_step(self, name: str) -> dict[str, Any]:
@@ -115,10 +115,10 @@ class FleetHarness:
         """Discover, scan and summarize, as the state machine does."""
         self._runs += 1
         discovery = self.run_step("discover")
-        lines = self.world.body(discovery["stacks"]).splitlines()
+        lines = self.harness.body(discovery["stacks"]).splitlines()
         assert len(lines) == discovery["found"]
         for number, line in enumerate(lines):
-            self.world.invoke(json.loads(line), request_id=f"run-{self._runs}-{number}")
+            self.harness.invoke(json.loads(line), request_id=f"run-{self._runs}-{number}")
         return self.run_step("summarize")
 
 
@@ -127,10 +127,10 @@ def build_state_key(stack: str) -> str:
 
 
 @pytest.fixture
-def fleet(world: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
+def fleet(harness: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
     monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
     monkeypatch.setenv("METRICS", "none")
-    return FleetHarness(world)
+    return FleetHarness(harness)
 
 
 def test_run_covers_all_accounts(fleet: FleetHarness) -> None:
@@ -143,16 +143,16 @@ def test_run_covers_all_accounts(fleet: FleetHarness) -> None:
     response = fleet.run()
     assert response["totals"]["stacks"] == 3
     assert response["totals"]["byLevel"]["good"] == 2
-    report = fleet.world.report(response["report"])
+    report = fleet.harness.report(response["report"])
     assert [(row["account"], row["stack"]) for row in report["stacks"]] == [
         (ACCOUNTS[0], "Billing"),
         (ACCOUNTS[0], "Shop"),
         (ACCOUNTS[1], "Shop"),
     ]
-    (alert,) = fleet.world.alerts()
+    (alert,) = fleet.harness.alerts()
     assert alert["MessageAttributes"]["account"]["Value"] == ACCOUNTS[0]
-    assert "Billing" in fleet.world.body("fleets/shops/latest.html")
-    (metrics,) = fleet.world.metrics()
+    assert "Billing" in fleet.harness.body("fleets/shops/latest.html")
+    (metrics,) = fleet.harness.metrics()
     assert (metrics["fleet"], metrics["StacksWatched"], metrics["StacksWithFindings"]) == (
         "shops",
         [3.0],
@@ -168,12 +168,12 @@ def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarnes
         Bucket=f"cdkd-state-{ACCOUNTS[0]}", Key=build_state_key("Old")
     )
     response = fleet.run()
-    assert [row["stack"] for row in fleet.world.report(response["report"])["stacks"]] == ["New"]
-    (alert,) = fleet.world.alerts()
+    assert [row["stack"] for row in fleet.harness.report(response["report"])["stacks"]] == ["New"]
+    (alert,) = fleet.harness.alerts()
     payload = json.loads(alert["Message"])
     assert payload["vanished"] == [f"Old in us-east-1 of account {ACCOUNTS[0]}"]
     fleet.run()
-    assert fleet.world.alerts() == []
+    assert fleet.harness.alerts() == []
 
 
 @pytest.mark.parametrize(("is_destroyed", "state"), [(True, "removed"), (False, "new")])
@@ -182,15 +182,15 @@ def test_findings_close_for_a_destroyed_stack_but_not_an_excluded_one(
 ) -> None:
     account = ACCOUNTS[0]
     fleet.deploy(account, "Old", VisibilityTimeout=60)
-    (row,) = fleet.world.report(fleet.run()["report"])["stacks"]
-    assert "<h1>Drift report: Old" in fleet.world.body(row["reportKey"])
-    assert row["reportKey"].replace("/", "%2F") in fleet.world.body("fleets/shops/latest.html")
+    (row,) = fleet.harness.report(fleet.run()["report"])["stacks"]
+    assert "<h1>Drift report: Old" in fleet.harness.body(row["reportKey"])
+    assert row["reportKey"].replace("/", "%2F") in fleet.harness.body("fleets/shops/latest.html")
     if is_destroyed:
         fleet.client(account, "s3").delete_object(Bucket=f"cdkd-state-{account}", Key=build_state_key("Old"))
     else:
         fleet.table["exclude"] = ["Old"]
     fleet.run()
-    history = fleet.world.report(f"findings/{account}/us-east-1/Old.json")
+    history = fleet.harness.report(f"findings/{account}/us-east-1/Old.json")
     assert [finding["state"] for finding in history["findings"]] == [state]
     assert bool(history["destroyedAt"]) is is_destroyed
 
@@ -201,12 +201,12 @@ def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     fleet.run()
     fleet.client(ACCOUNTS[1], "s3").delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
     response = fleet.run()
-    report = fleet.world.report(response["report"])
+    report = fleet.harness.report(response["report"])
     sources = [failure["source"] for failure in report["unreadable"]]
     assert sources[0] == f"fleet shops, role {build_role_arn(ACCOUNTS[1])}"
     assert not [source for source in sources[1:] if "fleet shops" in source]
     assert response["totals"]["stacks"] == 3
-    (alert,) = fleet.world.alerts()
+    (alert,) = fleet.harness.alerts()
     assert json.loads(alert["Message"])["unreadableCount"] == 1
 
 
@@ -226,7 +226,7 @@ def test_many_failures_fit_in_one_message() -> None:
 
 def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:
     fleet.client(ACCOUNTS[0], "s3").create_bucket(Bucket="cdkd-state-forgotten")
-    report = fleet.world.report(fleet.run()["report"])
+    report = fleet.harness.report(fleet.run()["report"])
     assert [item["name"] for item in report["unwatched"] if item["kind"] == "bucket"] == [
         "cdkd-state-forgotten"
     ]
@@ -235,7 +235,7 @@ def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:
 def test_unscanned_stack_is_not_reported_as_clean(fleet: FleetHarness) -> None:
     fleet.deploy(ACCOUNTS[0], "Shop")
     fleet.run_step("discover")
-    (row,) = fleet.world.report(fleet.run_step("summarize")["report"])["stacks"]
+    (row,) = fleet.harness.report(fleet.run_step("summarize")["report"])["stacks"]
     assert row["problem"] == "The stack has no scan report yet."
 
 
@@ -244,14 +244,14 @@ def test_owner_tag_persists_across_scans(fleet: FleetHarness) -> None:
     fleet.deploy(ACCOUNTS[0], "Billing")
     fleet.table |= {"owner": "platform"}
     fleet.event_overrides = {"ownerTag": "team"}
-    report = fleet.world.report(fleet.run()["report"])
+    report = fleet.harness.report(fleet.run()["report"])
     assert {row["stack"]: row["owner"] for row in report["stacks"]} == {"Shop": "shop", "Billing": "platform"}
     fleet.client(ACCOUNTS[0], "s3").put_object(
         Bucket=f"cdkd-state-{ACCOUNTS[0]}", Key=build_state_key("Shop"), Body="{"
     )
     with pytest.raises(DriftwardenError):
         fleet.run()
-    payload = [alert["MessageAttributes"] for alert in fleet.world.alerts()]
+    payload = [alert["MessageAttributes"] for alert in fleet.harness.alerts()]
     assert [(item["kind"]["Value"], item["owner"]["Value"]) for item in payload] == [
         ("drift", "shop"),
         ("failed", "shop"),
@@ -275,7 +275,7 @@ class TestDigest:
 
     def receive_digests(self, fleet: FleetHarness) -> dict[str, dict[str, dict[str, int]]]:
         """Return the update counts by owner and stack."""
-        alerts = [json.loads(alert["Message"]) for alert in fleet.world.alerts()]
+        alerts = [json.loads(alert["Message"]) for alert in fleet.harness.alerts()]
         assert {alert["kind"] for alert in alerts} <= {"digest"}
         return {
             alert["owner"]: {stack["stack"]: stack["news"] for stack in alert["stacks"]} for alert in alerts
@@ -298,25 +298,25 @@ class TestDigest:
         self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         fleet.run()
-        fleet.world.alerts()
+        fleet.harness.alerts()
         self.edit(fleet, "30", "Shop1")
         with monkeypatch.context() as patched:
-            patched.setenv("ALERTS_TOPIC_ARN", f"{fleet.world.topic}-missing")
+            patched.setenv("ALERTS_TOPIC_ARN", f"{fleet.harness.topic}-missing")
             with pytest.raises(PublishError):
                 fleet.run()
         fleet.run()
         assert self.receive_digests(fleet) == {"shop": {"Shop1": {"over": 1}}}
 
     def test_corrupt_objects_are_reported_and_kept(self, fleet: FleetHarness) -> None:
-        world = fleet.world
+        harness = fleet.harness
         for key in (
             f"fleets/{fleet.table['name']}/inventory.json",
             f"findings/{ACCOUNTS[0]}/us-east-1/Web.json",
         ):
-            world.s3.put_object(Bucket="reports", Key=key, Body=b"{")
+            harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
         fleet.run()
-        assert sum("is corrupt" in alert["Message"] for alert in world.alerts()) == 2
-        assert [world.body(key) for key in world.stored() if "/corrupt/" in key] == ["{", "{"]
+        assert sum("is corrupt" in alert["Message"] for alert in harness.alerts()) == 2
+        assert [harness.body(key) for key in harness.stored() if "/corrupt/" in key] == ["{", "{"]
 
     def test_omits_inaccessible_account(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         fleet.deploy(ACCOUNTS[1], "Far")
@@ -332,7 +332,7 @@ class TestDigest:
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
         fleet.run()
-        payload = [json.loads(alert["Message"]) for alert in fleet.world.alerts()]
+        payload = [json.loads(alert["Message"]) for alert in fleet.harness.alerts()]
         assert sorted(alert["kind"] for alert in payload) == ["account", "digest", "digest"]
         assert "Far" not in json.dumps(payload)
 
@@ -343,11 +343,11 @@ class TestDigest:
         fleet.event_overrides |= {"ownerTag": "team"}
         fleet.deploy(ACCOUNTS[1], "Careless", Tags=[{"Key": "team", "Value": SECRET}])
         fleet.run()
-        world = fleet.world
-        payload = json.dumps(world.alerts())
+        harness = fleet.harness
+        payload = json.dumps(harness.alerts())
         assert "Careless" in payload
         assert "battery" not in "".join(
-            [payload, *map(world.body, world.stored()), world.log(), world.printed()]
+            [payload, *map(harness.body, harness.stored()), harness.log(), harness.printed()]
         )
 
     def test_failed_digest_is_sent_on_retry(self, fleet: FleetHarness) -> None:
@@ -391,10 +391,14 @@ def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: 
     monkeypatch.setattr(StateStore, "list_stacks", refuses)
     fleet.run_step("discover")
     fleet.run_step("summarize")
-    world = fleet.world
-    everything = [*(world.body(item) for item in world.stored()), json.dumps(world.alerts()), world.log()]
+    harness = fleet.harness
+    everything = [
+        *(harness.body(item) for item in harness.stored()),
+        json.dumps(harness.alerts()),
+        harness.log(),
+    ]
     assert "denied to" in everything[-2]
-    assert "battery" not in "".join([*everything, world.printed()])
+    assert "battery" not in "".join([*everything, harness.printed()])
 
 
 def test_invalid_event_is_rejected(fleet: FleetHarness) -> None:

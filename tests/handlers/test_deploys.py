@@ -46,13 +46,13 @@ def queue(shop: ShopStack) -> ShopStack:
     return shop
 
 
-def test_captured_drift_stays_open_and_only_strict_reverts_it(world: Any, queue: ShopStack) -> None:
+def test_captured_drift_stays_open_and_only_strict_reverts_it(harness: Any, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     queue.scan()
-    world.alerts()
+    harness.alerts()
     deploy(queue)
     report = queue.scan()
-    assert (get_changes(report), world.alerts()) == ({"Orders.VisibilityTimeout": (30, 5)}, [])
+    assert (get_changes(report), harness.alerts()) == ({"Orders.VisibilityTimeout": (30, 5)}, [])
     assert report["report"]["templateMismatches"][0]["changes"][0]["seenAsDrift"]
     for plain in (drift(), drift("--revert", "-y")):
         assert (plain.status, "template mismatch" in plain.out, "o drift" in plain.out) == (0, True, False)
@@ -61,19 +61,19 @@ def test_captured_drift_stays_open_and_only_strict_reverts_it(world: Any, queue:
     assert queue.scan()["exitStatus"] == 0
 
 
-def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(world: Any, queue: ShopStack) -> None:
+def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(harness: Any, queue: ShopStack) -> None:
     deploy(queue, VisibilityTimeout=60)
     queue.scan()
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     assert "failed to apply" in alert["Message"]
     assert "changed outside" not in alert["Message"]
 
 
-def test_accepted_value_is_expected_until_the_template_changes(world: Any, queue: ShopStack) -> None:
+def test_accepted_value_is_expected_until_the_template_changes(harness: Any, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     deploy(queue)
     assert drift("--accept", "-y").status == 0
-    stored = json.load(world.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"])
+    stored = json.load(harness.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"])
     assert stored["resources"]["Orders"][0]["acceptedBy"] == boto3.client("sts").get_caller_identity()["Arn"]
     assert get_changes(queue.scan()) == {}
     edit(queue, VisibilityTimeout=7)
@@ -103,17 +103,17 @@ def test_accepted_value_that_cdkd_does_not_capture_stays_expected(queue: ShopSta
     assert run("read", "Shop", "Orders").reports["DelaySeconds"] == 9
 
 
-def test_malformed_acceptances_are_reported_and_preserved(world: Any, queue: ShopStack) -> None:
-    world.s3.put_object(Bucket="state", Key=ACCEPTANCES_KEY, Body=b"{")
+def test_malformed_acceptances_are_reported_and_preserved(harness: Any, queue: ShopStack) -> None:
+    harness.s3.put_object(Bucket="state", Key=ACCEPTANCES_KEY, Body=b"{")
     edit(queue, VisibilityTimeout=5)
     assert "is malformed" in drift().out
     assert drift("--accept", "-y").status == 0
-    assert world.s3.list_objects_v2(Bucket="state", Prefix=ACCEPTANCES_KEY)["KeyCount"] == 2
+    assert harness.s3.list_objects_v2(Bucket="state", Prefix=ACCEPTANCES_KEY)["KeyCount"] == 2
 
 
 @pytest.mark.parametrize("ending", ["accept", "revert", "declare"])
-def test_undeclared_edit_between_scans_stays_open_until(ending: str, world: Any, queue: ShopStack) -> None:
-    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+def test_undeclared_edit_between_scans_stays_open_until(ending: str, harness: Any, queue: ShopStack) -> None:
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     for seconds in (40, 50):
         edit(queue, DelaySeconds=9, VisibilityTimeout=seconds)
         deploy(queue, VisibilityTimeout=seconds)
@@ -126,7 +126,7 @@ def test_undeclared_edit_between_scans_stays_open_until(ending: str, world: Any,
     assert get_changes(queue.scan()) == {}
     deploy(queue)
     assert get_changes(queue.scan()) == {}
-    assert bool(world.sqs.list_queue_tags(QueueUrl=queue.url).get("Tags")) == (ending != "revert")
+    assert bool(harness.sqs.list_queue_tags(QueueUrl=queue.url).get("Tags")) == (ending != "revert")
 
 
 def test_removed_value_stays_open_when_the_next_capture_lacks_it(queue: ShopStack) -> None:
@@ -144,8 +144,8 @@ def test_value_derived_from_a_deployed_one_is_quiet(queue: ShopStack) -> None:
     assert get_changes(queue.scan()) == {}
 
 
-def test_replaced_resource_gets_a_new_snapshot(world: Any, queue: ShopStack) -> None:
-    url = world.sqs.create_queue(QueueName="new", Attributes={"DelaySeconds": "9"})["QueueUrl"]
+def test_replaced_resource_gets_a_new_snapshot(harness: Any, queue: ShopStack) -> None:
+    url = harness.sqs.create_queue(QueueName="new", Attributes={"DelaySeconds": "9"})["QueueUrl"]
     queue.rows["Orders"]["physicalId"] = url
     queue.write_state()
     deploy(queue, QueueName="new")
@@ -169,12 +169,12 @@ def test_replaced_code_survives_a_deploy_and_can_be_accepted(shop: ShopStack) ->
 
 
 def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
-    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
     shop.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
-    world.sqs.tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
+    harness.sqs.tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
     for text in (f"a{CANARY}", f"b{CANARY}"):
         shop.functions.update_function_configuration(FunctionName="worker", Handler=text)
         shop.rows["Worker"]["observedProperties"] = {"Handler": text}
@@ -184,8 +184,8 @@ def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
     output = drift("--strict", "--revert", "-y").output + drift("--accept", "-y").output
     assert shop.functions.get_function_configuration(FunctionName="worker")["Handler"] == f"b{CANARY}"
     assert get_changes(shop.scan()) == {}
-    accepted = world.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"].read().decode()
-    assert "battery" not in "".join((output, accepted, *map(world.body, world.stored())))
+    accepted = harness.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"].read().decode()
+    assert "battery" not in "".join((output, accepted, *map(harness.body, harness.stored())))
 
 
 def test_cli_finds_the_deployment_or_says_that_there_is_none(

@@ -26,12 +26,12 @@ def scan_for_email(stack: ShopStack, **event: Any) -> str:
 
 
 @pytest.mark.parametrize("action", ["--accept", "--revert"])
-def test_command_of_each_finding_ends_only_that_finding(action: str, world: Any, queue: ShopStack) -> None:
+def test_command_of_each_finding_ends_only_that_finding(action: str, harness: Any, queue: ShopStack) -> None:
     edit(queue, DelaySeconds=9)
     deploy(queue)
     statement = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}
     edit(queue, VisibilityTimeout=5, Policy=json.dumps({"Statement": [statement]}))
-    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     view = ReportView.from_scan_report(ScanReport.model_validate(queue.scan()))
     assert view
     remaining = {f"Orders.{row.path}" for row in view.rows}
@@ -42,9 +42,9 @@ def test_command_of_each_finding_ends_only_that_finding(action: str, world: Any,
         assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.output
 
 
-def test_revert_keeps_undeclared_values_that_the_scanner_ignores(world: Any, queue: ShopStack) -> None:
+def test_revert_keeps_undeclared_values_that_the_scanner_ignores(harness: Any, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
-    world.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     invoke(*find_command(scan_for_email(queue, undeclared="ignore"), "--revert"), "--yes")
     assert get_changes(queue.scan()).keys() == {"Orders.Tags"}
 
@@ -88,19 +88,19 @@ def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None
         )
 
 
-def test_alert_identifies_the_resource(world: Any, queue: ShopStack) -> None:
+def test_alert_identifies_the_resource(harness: Any, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     email = scan_for_email(queue)
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     for text in (email, alert["Message"], drift("--json").out):
         assert queue.url in text
         assert "console.aws.amazon.com/sqs/v3/home?region=us-east-1#/queues/https%3A%2F%2F" in text
 
 
 @pytest.mark.parametrize("declared", [REFERENCE, "***"])
-def test_id_built_from_an_unknown_secret_is_masked(declared: str, world: Any, queue: ShopStack) -> None:
+def test_id_built_from_an_unknown_secret_is_masked(declared: str, harness: Any, queue: ShopStack) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
-    queue.url = world.sqs.create_queue(QueueName="rotated")["QueueUrl"]
+    queue.url = harness.sqs.create_queue(QueueName="rotated")["QueueUrl"]
     properties = {"QueueName": declared, "VisibilityTimeout": 5}
     queue.rows["Orders"] |= {
         "physicalId": queue.url,
@@ -110,7 +110,7 @@ def test_id_built_from_an_unknown_secret_is_masked(declared: str, world: Any, qu
     queue.write_state()
     email = scan_for_email(queue)
     assert "Physical id: ***" in email
-    reports = [world.body(key) for key in world.stored() if key.startswith("reports/")]
+    reports = [harness.body(key) for key in harness.stored() if key.startswith("reports/")]
     assert reports
     for text in (email, *reports, run("explain", "Shop", "Orders").output, drift("--json").output):
         assert "rotated" not in text

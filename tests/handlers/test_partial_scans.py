@@ -31,13 +31,13 @@ SECRET = "correct-horse/battery+staple"
 class ShopStack:
     """A deployed stack with two queues, plus the change event queue."""
 
-    def __init__(self, world: Any) -> None:
-        self.world = world
-        world.s3.create_bucket(Bucket="state")
-        self.changes = world.sqs.create_queue(QueueName="changes")["QueueUrl"]
+    def __init__(self, harness: Any) -> None:
+        self.harness = harness
+        harness.s3.create_bucket(Bucket="state")
+        self.changes = harness.sqs.create_queue(QueueName="changes")["QueueUrl"]
         attributes = {"VisibilityTimeout": "30"}
         self.urls = {
-            name: world.sqs.create_queue(QueueName=name.lower(), Attributes=attributes)["QueueUrl"]
+            name: harness.sqs.create_queue(QueueName=name.lower(), Attributes=attributes)["QueueUrl"]
             for name in ("Orders", "Retry")
         }
         self.write_state()
@@ -53,30 +53,30 @@ class ShopStack:
             for name, url in self.urls.items()
         }
         state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows, "outputs": {}}
-        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=json.dumps(state))
+        self.harness.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=json.dumps(state))
 
     def lock(self) -> None:
         body = {"owner": "ann@laptop:1", "timestamp": 0, "expiresAt": (time.time() + 900) * 1000}
-        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json", Body=json.dumps(body))
+        self.harness.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json", Body=json.dumps(body))
 
     def unlock(self) -> None:
-        self.world.s3.delete_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json")
+        self.harness.s3.delete_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json")
 
     def edit(self, name: str, seconds: int = 120) -> None:
         attributes = {"VisibilityTimeout": str(seconds)}
-        self.world.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
+        self.harness.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
 
     def scan(self, *writes: Any, **more: Any) -> dict[str, Any]:
         """Scan the given resources (logical ids or write entries), or the full stack if none are given."""
         self.scans += 1
         entries = [entry if isinstance(entry, dict) else make_write(entry) for entry in writes]
         event = {"stack": "Shop", "region": "us-east-1", **({"touched": entries} if entries else {}), **more}
-        response: dict[str, Any] = self.world.invoke(event, request_id=f"request-{self.scans}")
+        response: dict[str, Any] = self.harness.invoke(event, request_id=f"request-{self.scans}")
         return response
 
     def list_postponed(self) -> list[dict[str, Any]]:
         """Return one placeholder per delayed message in the change event queue."""
-        response = self.world.sqs.get_queue_attributes(
+        response = self.harness.sqs.get_queue_attributes(
             QueueUrl=self.changes, AttributeNames=["ApproximateNumberOfMessagesDelayed"]
         )
         return [{}] * int(response["Attributes"]["ApproximateNumberOfMessagesDelayed"])
@@ -87,10 +87,10 @@ def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> di
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     monkeypatch.setenv("CHANGES_QUEUE", "changes")
-    return ShopStack(world)
+    return ShopStack(harness)
 
 
 @pytest.fixture
@@ -115,7 +115,7 @@ def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, A
     assert (response["exitStatus"], response["summary"]["resources"]) == (1, 1)
     read = {parameters["QueueUrl"] for name, parameters in calls if name == "GetQueueAttributes"}
     assert read == {shop.urls["Orders"]}
-    (alert,) = shop.world.alerts()
+    (alert,) = shop.harness.alerts()
     payload = json.loads(alert["Message"])
     assert [(change["logicalId"], change["to"]) for change in payload["changes"]] == [("Orders", 120)]
     assert payload["scannedResources"] == ["Orders"]
@@ -123,47 +123,47 @@ def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, A
 
 def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -> None:
     shop.scan()
-    latest = shop.world.body(LATEST)
+    latest = shop.harness.body(LATEST)
     shop.edit("Orders")
-    report = shop.world.report(shop.scan("Orders")["report"])
+    report = shop.harness.report(shop.scan("Orders")["report"])
     assert report["scannedResources"] == ["Orders"]
     assert "the rest of the stack was not scanned" in report["report"]["warnings"][0]
-    assert shop.world.body(LATEST) == latest
+    assert shop.harness.body(LATEST) == latest
 
 
 def test_next_full_scan_alerts_only_on_other_findings(shop: ShopStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan("Orders")
-    shop.world.alerts()
+    shop.harness.alerts()
     shop.scan()
-    (alert,) = shop.world.alerts()
+    (alert,) = shop.harness.alerts()
     assert json.loads(alert["Message"])["news"] == {"new": 1}
     shop.scan()
-    assert shop.world.alerts() == []
+    assert shop.harness.alerts() == []
 
 
 def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan()
-    shop.world.alerts()
+    shop.harness.alerts()
     shop.edit("Orders", 30)
     shop.scan("Orders")
-    (alert,) = shop.world.alerts()
+    (alert,) = shop.harness.alerts()
     assert (json.loads(alert["Message"])["kind"], json.loads(alert["Message"])["unscannedFindingCount"]) == (
         "drift",
         1,
     )
-    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["findings"]}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.harness.report(FINDINGS)["findings"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
 
 
 def test_emits_no_stack_metrics(shop: ShopStack) -> None:
     shop.scan("Orders")
-    assert shop.world.metrics() == []
+    assert shop.harness.metrics() == []
     shop.scan()
-    assert len(shop.world.metrics()) == 1
+    assert len(shop.harness.metrics()) == 1
 
 
 class TestDuringADeploy:
@@ -172,7 +172,7 @@ class TestDuringADeploy:
         shop.lock()
         response = shop.scan("Orders")
         assert (response["skipped"], response["postponed"]) == ("the stack is locked", 1)
-        assert shop.world.alerts() == []
+        assert shop.harness.alerts() == []
         assert len(shop.list_postponed()) == 1
         shop.unlock()
         assert shop.scan("Orders", postponed=1)["exitStatus"] == 1
@@ -188,8 +188,8 @@ class TestDuringADeploy:
         (later,) = (json.loads(item["MessageBody"]) for name, item in calls if name == "SendMessage")
         assert [item["logicalId"] for item in later["postponed"]["touched"]] == ["Orders"]
         shop.unlock()
-        assert shop.world.invoke(later["postponed"], request_id="after")["alerted"]
-        (alert,) = shop.world.alerts()
+        assert shop.harness.invoke(later["postponed"], request_id="after")["alerted"]
+        (alert,) = shop.harness.alerts()
         assert json.loads(alert["Message"])["change"] == "new"
 
     def test_postponed_if_deploy_starts_mid_scan(
@@ -201,7 +201,7 @@ class TestDuringADeploy:
         )
         shop.edit("Orders")
         assert shop.scan("Orders")["postponed"] == 1
-        assert shop.world.alerts() == []
+        assert shop.harness.alerts() == []
 
     def test_postponements_end_before_lambda_detects_a_loop(self, shop: ShopStack) -> None:
         shop.lock()
@@ -217,7 +217,7 @@ class TestDuringADeploy:
 
     def test_missing_queue_raises(self, shop: ShopStack) -> None:
         shop.lock()
-        shop.world.sqs.delete_queue(QueueUrl=shop.changes)
+        shop.harness.sqs.delete_queue(QueueUrl=shop.changes)
         with pytest.raises(DriftwardenError, match="waits for the next schedule"):
             shop.scan("Orders")
 
@@ -247,7 +247,7 @@ class TestDeploymentWrites:
 def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
     assert "skipped" in shop.scan("Nobody")
     response = shop.scan("Nobody", "Orders")
-    assert shop.world.report(response["report"])["scannedResources"] == ["Orders"]
+    assert shop.harness.report(response["report"])["scannedResources"] == ["Orders"]
 
 
 class TestConcurrentScans:
@@ -257,7 +257,7 @@ class TestConcurrentScans:
             "startedAt": "2026-03-01T00:00:00Z",
             "expiresAt": format_timestamp(datetime.now(UTC) + timedelta(minutes=15)),
         }
-        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
+        shop.harness.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan("Orders")["postponed"] == 1
         response = shop.scan()
         assert "skipped" in response
@@ -270,14 +270,14 @@ class TestConcurrentScans:
             "expiresAt": format_timestamp(datetime.now(UTC) + timedelta(minutes=15)),
             "partial": True,
         }
-        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
+        shop.harness.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan()["exitStatus"] == 0
 
 
 class TestResourceIndex:
     def test_saved_by_full_scan(self, shop: ShopStack) -> None:
         shop.scan()
-        index = ResourceIndex.model_validate_json(shop.world.body(INDEX_KEY))
+        index = ResourceIndex.model_validate_json(shop.harness.body(INDEX_KEY))
         assert (index.account, index.scanner) == (
             ACCOUNT,
             f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:driftwarden-shop",
@@ -287,7 +287,7 @@ class TestResourceIndex:
     def test_not_saved_without_change_events(self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CHANGES_QUEUE")
         shop.scan()
-        assert INDEX_KEY not in shop.world.stored()
+        assert INDEX_KEY not in shop.harness.stored()
         shop.edit("Orders")
         assert "change events are disabled" in shop.scan("Orders")["skipped"]
 
@@ -296,19 +296,19 @@ class TestResourceIndex:
     ) -> None:
         deny_writes(prefix="names/")
         assert shop.scan()["exitStatus"] == 0
-        assert "names/123456789012/us-east-1/Shop" in shop.world.log()
+        assert "names/123456789012/us-east-1/Shop" in shop.harness.log()
 
 
 def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
     shop.edit("Retry")
     shop.scan()
-    shop.world.alerts()
-    shop.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=b"{broken")
+    shop.harness.alerts()
+    shop.harness.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=b"{broken")
     with pytest.raises(DriftwardenError):
         shop.scan("Orders")
-    (alert,) = shop.world.alerts()
+    (alert,) = shop.harness.alerts()
     assert json.loads(alert["Message"])["kind"] == "failed"
-    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["findings"]}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.harness.report(FINDINGS)["findings"]}
     assert states == {"(scan failure)": "new", "Retry": "new"}
 
 
@@ -317,14 +317,14 @@ def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
 )
 def test_malformed_writes_are_rejected(shop: ShopStack, writes: Any) -> None:
     with pytest.raises(DriftwardenError, match="not a scan request"):
-        shop.world.invoke({"stack": "Shop", "region": "us-east-1", "touched": writes})
+        shop.harness.invoke({"stack": "Shop", "region": "us-east-1", "touched": writes})
 
 
 def test_partial_scan_does_not_create_snapshot(shop: ShopStack) -> None:
     shop.scan("Orders")
-    assert "memory/123456789012/us-east-1/Shop.json" not in shop.world.stored()
+    assert "memory/123456789012/us-east-1/Shop.json" not in shop.harness.stored()
     shop.scan()
-    snapshot = StackSnapshot.model_validate_json(shop.world.body("memory/123456789012/us-east-1/Shop.json"))
+    snapshot = StackSnapshot.model_validate_json(shop.harness.body("memory/123456789012/us-east-1/Shop.json"))
     assert set(snapshot.resources) == {"Orders", "Retry"}
 
 
@@ -332,17 +332,17 @@ def test_partial_scan_leaks_no_secret(shop: ShopStack) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     shop.write_state(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
-    shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "x", "note": f"old:{SECRET}"})
+    shop.harness.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "x", "note": f"old:{SECRET}"})
     shop.scan()
-    shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "y", "note": f"new:{SECRET}"})
+    shop.harness.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "y", "note": f"new:{SECRET}"})
     response = shop.scan("Orders")
     assert response["summary"]["drifted"] == 1
     everything = "".join(
         (
-            *(shop.world.body(key) for key in shop.world.stored()),
-            json.dumps(shop.world.alerts()),
-            shop.world.log(),
-            shop.world.printed(),
+            *(shop.harness.body(key) for key in shop.harness.stored()),
+            json.dumps(shop.harness.alerts()),
+            shop.harness.log(),
+            shop.harness.printed(),
             json.dumps(response),
         )
     )

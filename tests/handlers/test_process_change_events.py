@@ -32,8 +32,8 @@ SECRET = "correct-horse/battery+staple"
 class ChangeEventHarness:
     """Sets up watched stacks, invokes the handler and records the scans that it starts."""
 
-    def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.world = world
+    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
         self.started: list[tuple[str, dict[str, Any]]] = []
         self.invoke_error_code = ""
         self._environment = monkeypatch
@@ -69,7 +69,7 @@ class ChangeEventHarness:
             origin = StateOrigin(bucket="state", key="k", etag="e")
             state = StackState(ref=ref, version=8, records=records, origin=origin)
             index = build_resource_index(state, account=ACCOUNT, scanner=f"{SCANNER}{name}")
-            self.world.s3.put_object(
+            self.harness.s3.put_object(
                 Bucket="reports", Key=build_resource_index_key(index.stack_id), Body=index.to_json_bytes()
             )
 
@@ -94,11 +94,11 @@ class ChangeEventHarness:
 
 
 @pytest.fixture
-def changes(world: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
+def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
     monkeypatch.setattr(process_change_events.processor, "_index_cache", {})
-    harness = ChangeEventHarness(world, monkeypatch)
-    harness.watch("Shop")
-    return harness
+    changes = ChangeEventHarness(harness, monkeypatch)
+    changes.watch("Shop")
+    return changes
 
 
 def make_write_event(
@@ -176,7 +176,7 @@ def test_malformed_message_does_not_affect_batch(changes: ChangeEventHarness) ->
 def test_a_stack_that_was_never_scanned_waits_for_its_schedule(
     changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    changes.world.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
+    changes.harness.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
     assert changes.send(make_write_event())["scans"] == 0
     changes.watch("Shop")
     assert changes.send(make_write_event())["scans"] == 1
@@ -184,14 +184,16 @@ def test_a_stack_that_was_never_scanned_waits_for_its_schedule(
 
 @pytest.mark.parametrize("body", [b"{broken", b"[]", b"{}"])
 def test_malformed_index_is_ignored(changes: ChangeEventHarness, body: bytes) -> None:
-    changes.world.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=body)
+    changes.harness.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=body)
     assert changes.send(make_write_event())["scans"] == 0
 
 
 def test_index_of_wrong_stack_is_ignored(changes: ChangeEventHarness) -> None:
     changes.watch("Shop", "Billing")
-    billing = changes.world.body("names/123456789012/us-east-1/Billing.json")
-    changes.world.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=billing)
+    billing = changes.harness.body("names/123456789012/us-east-1/Billing.json")
+    changes.harness.s3.put_object(
+        Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=billing
+    )
     changes.send(make_write_event())
     assert [function for function, _ in changes.started] == [f"{SCANNER}Billing"]
 
@@ -249,8 +251,8 @@ def test_deleted_scanner_does_not_fail_batch(changes: ChangeEventHarness) -> Non
 
 
 def test_bucket_failure_fails_batch(changes: ChangeEventHarness) -> None:
-    changes.world.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
-    changes.world.s3.delete_bucket(Bucket="reports")
+    changes.harness.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
+    changes.harness.s3.delete_bucket(Bucket="reports")
     with pytest.raises(DriftwardenError, match="GetObject"):
         changes.send(make_write_event())
 
@@ -259,7 +261,7 @@ def test_event_content_is_not_logged_or_forwarded(changes: ChangeEventHarness) -
     changes.send(
         make_write_event(requestParameters={"queueUrl": f"{HOST}/orders", "attributes": {"Policy": SECRET}})
     )
-    output = changes.world.log() + changes.world.printed() + json.dumps(changes.started)
+    output = changes.harness.log() + changes.harness.printed() + json.dumps(changes.started)
     assert len(changes.started) == 1
     for text in (SECRET, "ann@example.com", "198.51.100.7"):
         assert text not in output
@@ -272,7 +274,7 @@ def test_scanner_accepts_generated_event(
     stub_scan()
     changes.send(make_write_event())
     ((_, scan),) = changes.started
-    assert changes.world.invoke(scan)["exitStatus"] == 0
+    assert changes.harness.invoke(scan)["exitStatus"] == 0
 
 
 @pytest.mark.parametrize(
@@ -292,7 +294,7 @@ def test_write_to_a_nested_stack_starts_its_scan(changes: ChangeEventHarness) ->
     changes.watch("Shop~Data")
     changes.watch("Shop", queues=())
     key = f"names/{ACCOUNT}/us-east-1/Shop.json"
-    index = changes.world.report(key) | {"nested": ["Shop~Data"]}
-    changes.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(index))
+    index = changes.harness.report(key) | {"nested": ["Shop~Data"]}
+    changes.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(index))
     changes.send(make_write_event())
     assert [(scan["stack"], scan["undeclared"]) for _, scan in changes.started] == [("Shop~Data", "report")]

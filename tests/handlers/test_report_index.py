@@ -17,17 +17,17 @@ from tests.unit.cli.conftest import BUCKET, REGION, SECRET, build_queue_state, c
 
 
 @pytest.fixture(autouse=True)
-def scanned_stacks(world: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def scanned_stacks(harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     """Scan Shop and its nested stack Shop~Child, which has drifted."""
     monkeypatch.setenv("STATE_BUCKET", BUCKET)
-    world.s3.create_bucket(Bucket=BUCKET)
+    harness.s3.create_bucket(Bucket=BUCKET)
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
     queue = create_queue(SECRET, VisibilityTimeout="120")
     record = build_queue_state(queue, QueueName="{{resolve:secretsmanager:db}}", VisibilityTimeout=30)
     put_state("Shop", {})
     put_state("Shop~Child", {"Orders": record})
-    assert world.invoke(event)["exitStatus"] == 1
-    world.alerts()
+    assert harness.invoke(event)["exitStatus"] == 1
+    harness.alerts()
 
 
 def delete_state(stack: str) -> None:
@@ -52,46 +52,46 @@ def test_download_links_all_pages_and_has_no_secret(tmp_path: Path) -> None:
     assert not [file for file in tmp_path.rglob("*.*") if SECRET in file.read_text()]
 
 
-def test_destroyed_nested_stack_closes_its_findings_once(world: Any, event: dict[str, Any]) -> None:
+def test_destroyed_nested_stack_closes_its_findings_once(harness: Any, event: dict[str, Any]) -> None:
     delete_state("Shop~Child")
-    assert world.invoke(event)["exitStatus"] == 0
-    (alert,) = (json.loads(alert["Message"]) for alert in world.alerts())
+    assert harness.invoke(event)["exitStatus"] == 0
+    (alert,) = (json.loads(alert["Message"]) for alert in harness.alerts())
     assert (alert["kind"], alert["over"][0]["state"]) == ("resolved", "removed")
     assert "destroyed" in alert["meaning"]
-    assert "nested" not in world.invoke(event)
+    assert "nested" not in harness.invoke(event)
     assert (list_stacks(), list_stacks("destroyed")) == (["Shop"], ["Shop~Child"])
 
 
-def test_missing_state_of_a_declared_nested_stack_is_a_failure(world: Any, event: dict[str, Any]) -> None:
+def test_missing_state_of_a_declared_nested_stack_is_a_failure(harness: Any, event: dict[str, Any]) -> None:
     child = {"physicalId": "child", "resourceType": "AWS::CloudFormation::Stack", "properties": {}}
     put_state("Shop", {"Child": child})
     delete_state("Shop~Child")
     with pytest.raises(DriftwardenError, match="StateNotFound"):
-        world.invoke(event)
+        harness.invoke(event)
 
 
 def test_destroyed_stack_leaves_the_list_until_it_is_deployed_again(
-    world: Any, event: dict[str, Any]
+    harness: Any, event: dict[str, Any]
 ) -> None:
     delete_state("Shop")
     delete_state("Shop~Child")
     assert list_stacks() == []
     with pytest.raises(DriftwardenError, match="StateNotFound"):
-        world.invoke(event)
+        harness.invoke(event)
     assert list_stacks() == []
     put_state("Shop", {})
-    world.invoke(event)
+    harness.invoke(event)
     assert list_stacks() == ["Shop"]
 
 
-def test_wrong_prefix_is_not_a_destroyed_stack(world: Any, event: dict[str, Any]) -> None:
+def test_wrong_prefix_is_not_a_destroyed_stack(harness: Any, event: dict[str, Any]) -> None:
     with pytest.raises(DriftwardenError, match="StateNotFound"):
-        world.invoke(event | {"statePrefix": "typo"})
+        harness.invoke(event | {"statePrefix": "typo"})
     assert list_stacks() == ["Shop", "Shop~Child"]
 
 
-def test_unreadable_state_bucket_is_not_a_destroyed_stack(world: Any) -> None:
+def test_unreadable_state_bucket_is_not_a_destroyed_stack(harness: Any) -> None:
     delete_state("Shop")
     delete_state("Shop~Child")
-    world.s3.delete_bucket(Bucket=BUCKET)
+    harness.s3.delete_bucket(Bucket=BUCKET)
     assert list_stacks() == ["Shop", "Shop~Child"]

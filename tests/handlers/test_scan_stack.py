@@ -34,44 +34,44 @@ UNREAD = _make_finding(
 
 class TestCompletedScan:
     def test_drift_is_reported_alerted_counted_and_returned(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED, _make_finding(Outcome.CLEAN, "Other"))
-        response = world.invoke(event)
+        response = harness.invoke(event)
         assert response["exitStatus"] == 1
         assert (response["summary"]["drifted"], response["summary"]["checked"]) == (1, 2)
-        assert world.report(response["report"]) == world.report(LATEST)
-        assert world.report(LATEST)["scanId"] == "request-1"
-        assert world.report(LATEST)["account"] == "123456789012"
-        (alert,) = world.alerts()
+        assert harness.report(response["report"]) == harness.report(LATEST)
+        assert harness.report(LATEST)["scanId"] == "request-1"
+        assert harness.report(LATEST)["account"] == "123456789012"
+        (alert,) = harness.alerts()
         assert alert["Subject"] == "WARNING [drift] Shop us-east-1: 1 drifted"
         assert response["report"] in json.loads(alert["Message"])["report"]["uri"]
 
     def test_metrics_have_account_region_and_stack_dimensions(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
-        world.invoke(event)
-        (record,) = world.metrics()
+        harness.invoke(event)
+        (record,) = harness.metrics()
         directive = record["_aws"]["CloudWatchMetrics"][0]
         assert directive["Dimensions"] == [["account", "region", "stack"]]
         assert (record["account"], record["region"], record["stack"]) == ("123456789012", "us-east-1", "Shop")
 
     def test_cross_account_scan_uses_target_account_id(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("ROLE_ARN", "arn:aws:iam::444455556666:role/reader")
         stub_scan(DRIFTED)
-        response = world.invoke(event)
-        (record,) = world.metrics()
-        assert (record["account"], world.report(response["report"])["account"]) == ("444455556666",) * 2
+        response = harness.invoke(event)
+        (record,) = harness.metrics()
+        assert (record["account"], harness.report(response["report"])["account"]) == ("444455556666",) * 2
 
     @pytest.mark.parametrize(
         ("mode", "dimensions"), [("deployment", [["account", "region"]]), ("none", None)]
     )
     def test_metrics_setting_reduces_dimensions(
         self,
-        world: Any,
+        harness: Any,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
@@ -80,17 +80,17 @@ class TestCompletedScan:
     ) -> None:
         monkeypatch.setenv("METRICS", mode)
         stub_scan(DRIFTED)
-        world.invoke(event)
-        emitted = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in world.metrics()]
+        harness.invoke(event)
+        emitted = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in harness.metrics()]
         assert emitted == ([dimensions] if dimensions else [])
 
     def test_metrics_omit_service_dimension(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("POWERTOOLS_SERVICE_NAME", "must-not-become-a-dimension")
         stub_scan(DRIFTED, UNREAD, _make_finding(Outcome.DELETED, "Gone"))
-        world.invoke(event)
-        (record,) = world.metrics()
+        harness.invoke(event)
+        (record,) = harness.metrics()
         directive = record["_aws"]["CloudWatchMetrics"][0]
         assert (directive["Namespace"], directive["Dimensions"]) == (
             "Driftwarden",
@@ -105,54 +105,56 @@ class TestCompletedScan:
         }
         assert record["ScanSeconds"][0] >= 0
 
-    def test_clean_stack_sends_no_alert(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_clean_stack_sends_no_alert(
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
         stub_scan(CLEAN)
-        response = world.invoke(event)
+        response = harness.invoke(event)
         assert (response["exitStatus"], response["alerted"], response["problems"]) == (0, False, [])
-        assert world.alerts() == []
-        assert LATEST in world.stored()
+        assert harness.alerts() == []
+        assert LATEST in harness.stored()
 
-    def test_an_incomplete_scan_alerts(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_an_incomplete_scan_alerts(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
         stub_scan(UNREAD)
-        assert world.invoke(event)["exitStatus"] == 2
-        (alert,) = world.alerts()
+        assert harness.invoke(event)["exitStatus"] == 2
+        (alert,) = harness.alerts()
         assert alert["MessageAttributes"]["kind"]["Value"] == "incomplete"
 
     def test_the_same_event_twice_is_harmless_and_alerts_once(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
-        responses = [world.invoke(event, request_id=item) for item in ("request-1", "request-2")]
+        responses = [harness.invoke(event, request_id=item) for item in ("request-1", "request-2")]
         assert [response["repeat"] for response in responses] == [False, True]
         assert [response["alerted"] for response in responses] == [True, False]
-        published = [alert["MessageAttributes"] for alert in world.alerts()]
+        published = [alert["MessageAttributes"] for alert in harness.alerts()]
         assert [(item["repeat"]["Value"], item["change"]["Value"]) for item in published] == [
             ("false", "new")
         ]
 
     def test_the_log_has_one_line_with_the_result(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
-        response = world.invoke(event)
-        (line,) = [json.loads(line) for line in world.log().splitlines()]
+        response = harness.invoke(event)
+        (line,) = [json.loads(line) for line in harness.log().splitlines()]
         assert (line["stack"], line["function_request_id"], line["result"]) == ("Shop", "request-1", response)
 
     def test_response_is_json_serializable(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
-        response = world.invoke(event)
+        response = harness.invoke(event)
         assert json.loads(json.dumps(response)) == response
 
 
 class TestFailedScan:
     @pytest.fixture
-    def crashed(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> Any:
+    def crashed(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> Any:
         stub_scan(error=StateNotFound("There is no state for Shop. Deploy it first."))
         with pytest.raises(DriftwardenError, match="StateNotFound: There is no state for Shop"):
-            world.invoke(event)
-        return world
+            harness.invoke(event)
+        return harness
 
     def test_stores_error_report(self, crashed: Any) -> None:
         report = crashed.report(LATEST)
@@ -172,13 +174,13 @@ class TestFailedScan:
         assert crashed.invoke(event, request_id="request-2")["exitStatus"] == 0
 
     def test_unexpected_exception_is_reported(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(error=ZeroDivisionError("division by zero"))
         with pytest.raises(DriftwardenError, match="ZeroDivisionError"):
-            world.invoke(event)
-        assert world.report(LATEST)["error"]["class"] == "ZeroDivisionError"
-        assert "Traceback" in world.log()
+            harness.invoke(event)
+        assert harness.report(LATEST)["error"]["class"] == "ZeroDivisionError"
+        assert "Traceback" in harness.log()
 
 
 class TestInvalidEvent:
@@ -194,32 +196,34 @@ class TestInvalidEvent:
         ],
     )
     def test_invalid_field_is_named_and_alerted(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, change: dict[str, Any], word: str
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, change: dict[str, Any], word: str
     ) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match=f"UsageError: .*{word}"):
-            world.invoke({**event, **change})
-        (alert,) = world.alerts()
+            harness.invoke({**event, **change})
+        (alert,) = harness.alerts()
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
-    def test_a_stack_without_a_region_is_still_reported(self, world: Any, stub_scan: Factory) -> None:
+    def test_a_stack_without_a_region_is_still_reported(self, harness: Any, stub_scan: Factory) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match="region: Field required"):
-            world.invoke({"stack": "Shop"})
-        assert "latest/123456789012/unknown/Shop.json" in world.stored()
+            harness.invoke({"stack": "Shop"})
+        assert "latest/123456789012/unknown/Shop.json" in harness.stored()
 
     @pytest.mark.parametrize("event", [{}, [], None, "Shop", {"stack": ""}, {"stack": 7}])
-    def test_an_event_without_a_stack_is_refused(self, world: Any, stub_scan: Factory, event: Any) -> None:
+    def test_an_event_without_a_stack_is_refused(self, harness: Any, stub_scan: Factory, event: Any) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match="not a scan request"):
-            world.invoke(event)
-        assert world.stored() == []
+            harness.invoke(event)
+        assert harness.stored() == []
 
-    def test_event_values_are_not_echoed(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_event_values_are_not_echoed(
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError) as caught:
-            world.invoke({**event, "password": "canary"})
-        assert "canary" not in str(caught.value) + world.log() + json.dumps(world.alerts())
+            harness.invoke({**event, "password": "canary"})
+        assert "canary" not in str(caught.value) + harness.log() + json.dumps(harness.alerts())
 
     @pytest.mark.parametrize(
         ("variable", "field", "requested"),
@@ -231,7 +235,7 @@ class TestInvalidEvent:
     )
     def test_event_cannot_override_environment(
         self,
-        world: Any,
+        harness: Any,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
@@ -242,7 +246,7 @@ class TestInvalidEvent:
         stub_scan(CLEAN)
         monkeypatch.setenv(variable, "arn:aws:iam::111122223333:role/reader")
         with pytest.raises(DriftwardenError, match=f"ConfigurationError: .*{field}"):
-            world.invoke({**event, field: requested})
+            harness.invoke({**event, field: requested})
 
 
 class TestEnvironment:
@@ -256,54 +260,54 @@ class TestEnvironment:
         ],
     )
     def test_error_names_invalid_variable(
-        self, world: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch, variable: str, value: str
+        self, harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch, variable: str, value: str
     ) -> None:
         monkeypatch.setenv(variable, value)
         with pytest.raises(ConfigurationError, match=variable):
-            world.invoke(event)
+            harness.invoke(event)
 
 
 class TestDelivery:
     def test_alert_includes_storage_error(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="reports/")
-        response = world.invoke(event)
+        response = harness.invoke(event)
         assert (response["report"], response["alerted"]) == (None, True)
-        (alert,) = world.alerts()
+        (alert,) = harness.alerts()
         assert "AccessDenied" in json.loads(alert["Message"])["report"]["problem"]
-        assert '"level":"ERROR"' in world.log()
+        assert '"level":"ERROR"' in harness.log()
 
     def test_publish_failure_stores_report_and_raises(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(publishing=True)
         with pytest.raises(PublishError, match="Publish to"):
-            world.invoke(event)
-        assert world.report(LATEST)["summary"]["drifted"] == 1
+            harness.invoke(event)
+        assert harness.report(LATEST)["summary"]["drifted"] == 1
 
     def test_storage_and_publish_failures_are_both_raised(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="", publishing=True)
         with pytest.raises(PublishError, match=r"PutObject.*Publish to"):
-            world.invoke(event)
+            harness.invoke(event)
 
     def test_scan_error_includes_delivery_errors(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(error=KeyError("x"))
         deny_writes(prefix="", publishing=True)
         with pytest.raises(DriftwardenError, match=r"KeyError.*PutObject.*Publish to"):
-            world.invoke(event)
+            harness.invoke(event)
 
 
 class TestOverlap:
     def test_concurrent_scan_is_skipped(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         inner: list[Any] = []
         stub_scan(CLEAN)
@@ -311,34 +315,34 @@ class TestOverlap:
 
         def scan_one(*arguments: Any) -> Any:
             monkeypatch.setattr(scan_stack.pipeline, "run_scan", real)
-            inner.append(world.invoke(event, request_id="request-2"))
+            inner.append(harness.invoke(event, request_id="request-2"))
             return real(*arguments)
 
         monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_one)
-        outer = world.invoke(event)
+        outer = harness.invoke(event)
         assert inner[0]["skipped"].startswith(
             "scan request-1 of this stack is running; its lease expires at "
         )
         assert outer["exitStatus"] == 0
-        assert "skipped" in world.log()
-        assert len([key for key in world.stored() if key.startswith("reports/")]) == 1
+        assert "skipped" in harness.log()
+        assert len([key for key in harness.stored() if key.startswith("reports/")]) == 1
 
-    def test_lease_is_released(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_lease_is_released(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
         stub_scan(CLEAN)
-        world.invoke(event)
-        assert not [key for key in world.stored() if key.startswith("running/")]
+        harness.invoke(event)
+        assert not [key for key in harness.stored() if key.startswith("running/")]
 
     def test_lease_failure_does_not_stop_scan(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="running/")
-        assert world.invoke(event)["alerted"] is True
-        assert "Could not acquire the scan lease" in world.log()
+        assert harness.invoke(event)["alerted"] is True
+        assert "Could not acquire the scan lease" in harness.log()
 
 
 def test_alerts_before_lambda_timeout(
-    world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+    harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(CLEAN)
     published = threading.Event()
@@ -355,8 +359,8 @@ def test_alerts_before_lambda_timeout(
 
     monkeypatch.setattr(scan_stack.pipeline, "run_scan", endless)
     monkeypatch.setattr(ReportPublisher, "publish", deliver)
-    world.invoke(event, milliseconds=100)
-    assert world.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: TimeoutError"
+    harness.invoke(event, milliseconds=100)
+    assert harness.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: TimeoutError"
 
 
 class TestSecrets:
@@ -364,16 +368,18 @@ class TestSecrets:
 
     CANARY = "correct-horse/battery+staple"
 
-    def _collect_outputs(self, world: Any, response: Any) -> str:
+    def _collect_outputs(self, harness: Any, response: Any) -> str:
         stored = "".join(
-            world.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode() + key
-            for key in world.stored()
+            harness.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode() + key
+            for key in harness.stored()
         )
-        alerts = json.dumps(world.alerts())
-        return "\n".join((stored, alerts, world.log(), world.printed(), json.dumps(response, default=str)))
+        alerts = json.dumps(harness.alerts())
+        return "\n".join(
+            (stored, alerts, harness.log(), harness.printed(), json.dumps(response, default=str))
+        )
 
     def test_redacted_in_changes_reasons_and_warnings(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         change = Change(
             path=("Variables", self.CANARY), state=f"x{self.CANARY}", aws={self.CANARY: [self.CANARY]}
@@ -389,22 +395,22 @@ class TestSecrets:
             warnings=(f"look: {self.CANARY}",),
             secrets=(self.CANARY,),
         )
-        outputs = self._collect_outputs(world, world.invoke(event))
+        outputs = self._collect_outputs(harness, harness.invoke(event))
         assert "***" in outputs
         assert self.CANARY not in outputs
 
     @pytest.mark.parametrize("kind", [StateNotFound, KeyError, UnicodeError])
     def test_redacted_in_exception_and_cause(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, kind: type[Exception]
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, kind: type[Exception]
     ) -> None:
         error = kind(f"could not log in with {self.CANARY}")
         error.__cause__ = ValueError(f"server said: {self.CANARY}\n\x1b[31mforged line")
         stub_scan(error=error, secrets=(self.CANARY,))
         with pytest.raises(DriftwardenError) as caught:
-            world.invoke(event)
+            harness.invoke(event)
         assert caught.value.__cause__ is None
         assert caught.value.__context__ is None
-        outputs = self._collect_outputs(world, str(caught.value))
+        outputs = self._collect_outputs(harness, str(caught.value))
         # Only Driftwarden's own error messages are shown, in redacted form.
         assert ("could not log in with ***" in outputs) == (kind is StateNotFound)
         assert kind.__name__ in outputs
@@ -412,11 +418,11 @@ class TestSecrets:
         assert "\x1b" not in outputs
 
     def test_redacted_in_service_errors(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED, secrets=(self.CANARY,))
         deny_writes(prefix="reports/", message=f"no {self.CANARY}")
-        outputs = self._collect_outputs(world, world.invoke(event))
+        outputs = self._collect_outputs(harness, harness.invoke(event))
         assert "no ***" in outputs
         assert self.CANARY not in outputs
 
@@ -425,7 +431,7 @@ class TestSecrets:
     )
     def test_redacted_in_library_logs(
         self,
-        world: Any,
+        harness: Any,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
@@ -440,24 +446,24 @@ class TestSecrets:
             return report
 
         monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_and_log)
-        outputs = self._collect_outputs(world, world.invoke(event))
-        assert "retrying" in world.log()
+        outputs = self._collect_outputs(harness, harness.invoke(event))
+        assert "retrying" in harness.log()
         assert self.CANARY not in outputs
         assert "\x1b" not in outputs
 
     def test_function_credentials_are_redacted(
-        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         credential = "FwoGZXIvYXdzEXAMPLEsessionTOKEN0123456789"
         monkeypatch.setenv("AWS_SESSION_TOKEN", credential)
         stub_scan(error=RuntimeError(f"bad token {credential}"))
         with pytest.raises(DriftwardenError) as caught:
-            world.invoke(event)
-        assert credential not in self._collect_outputs(world, str(caught.value))
+            harness.invoke(event)
+        assert credential not in self._collect_outputs(harness, str(caught.value))
 
-    def test_cleared_after_invocation(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_cleared_after_invocation(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
         from runtime.function import redactor
 
         stub_scan(CLEAN, secrets=(self.CANARY,))
-        world.invoke(event)
+        harness.invoke(event)
         assert redactor.redact_text(self.CANARY) == self.CANARY

@@ -16,10 +16,10 @@ ACCOUNT = "123456789012"
 
 
 @pytest.fixture
-def record_queue(world: Any) -> Any:
+def record_queue(harness: Any) -> Any:
     """Create a queue, and return a function that writes its state and returns its URL."""
-    queue = world.sqs.create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
-    world.s3.create_bucket(Bucket="state")
+    queue = harness.sqs.create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
+    harness.s3.create_bucket(Bucket="state")
 
     def record(**observed: Any) -> Any:
         properties = {"QueueName": "orders", "VisibilityTimeout": 30, **observed}
@@ -32,22 +32,22 @@ def record_queue(world: Any) -> Any:
             "outputs": {},
             "lastModified": 1_738_310_000_000,
         }
-        world.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=json.dumps(state))
+        harness.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=json.dumps(state))
         return queue
 
     return record
 
 
 def test_drift_produces_alert(
-    world: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     queue = record_queue()
-    assert world.invoke(event)["exitStatus"] == 0
-    world.sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "120"})
-    response = world.invoke(event, request_id="request-2")
+    assert harness.invoke(event)["exitStatus"] == 0
+    harness.sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "120"})
+    response = harness.invoke(event, request_id="request-2")
     assert response["exitStatus"] == 1
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     assert json.loads(alert["Message"])["changes"] == [
         {
             "logicalId": "Orders",
@@ -59,45 +59,45 @@ def test_drift_produces_alert(
             "consoleUrl": ANY,
         }
     ]
-    assert world.report(response["report"])["state"]["key"] == "cdkd/Shop/us-east-1/state.json"
+    assert harness.report(response["report"])["state"]["key"] == "cdkd/Shop/us-east-1/state.json"
 
 
 def test_a_deleted_resource_is_drift(
-    world: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
-    world.sqs.delete_queue(QueueUrl=record_queue())
-    response = world.invoke(event)
+    harness.sqs.delete_queue(QueueUrl=record_queue())
+    response = harness.invoke(event)
     assert (response["exitStatus"], response["summary"]["deleted"]) == (1, 1)
 
 
 def test_missing_state_fails_with_alert(
-    world: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+    harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    world.s3.create_bucket(Bucket="state")
+    harness.s3.create_bucket(Bucket="state")
     monkeypatch.setenv("STATE_BUCKET", "state")
     with pytest.raises(DriftwardenError, match="StateNotFound"):
-        world.invoke(event)
-    (alert,) = world.alerts()
+        harness.invoke(event)
+    (alert,) = harness.alerts()
     assert alert["Subject"] == "ERROR [failed] Shop us-east-1: StateNotFound"
 
 
 def test_resolved_secret_does_not_leak(
-    world: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     queue = record_queue(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
-    world.sqs.tag_queue(QueueUrl=queue, Tags={"login": "rotated", "note": f"old:{SECRET}"})
-    response = world.invoke(event)
+    harness.sqs.tag_queue(QueueUrl=queue, Tags={"login": "rotated", "note": f"old:{SECRET}"})
+    response = harness.invoke(event)
     assert response["summary"]["drifted"] == 1
     everything = "".join(
         (
-            *(world.body(key) for key in world.stored()),
-            json.dumps(world.alerts()),
-            world.log(),
-            world.printed(),
+            *(harness.body(key) for key in harness.stored()),
+            json.dumps(harness.alerts()),
+            harness.log(),
+            harness.printed(),
             json.dumps(response),
         )
     )

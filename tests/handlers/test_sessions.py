@@ -27,9 +27,9 @@ AssumeRoleCalls = list[dict[str, Any]]
 
 
 @pytest.fixture
-def assumed(world: Any, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
+def assumed(harness: Any, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
     """Record the parameters of sts:AssumeRole calls."""
-    assert world
+    assert harness
     return _record_assume_role(monkeypatch, lambda _: "")
 
 
@@ -115,8 +115,10 @@ def test_same_account_and_region_reuses_default_clients(assumed: AssumeRoleCalls
     assert create_state_clients(EVENT, default_clients) is not default_clients
 
 
-def test_oversized_policy_falls_back_to_unscoped_session(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert world
+def test_oversized_policy_falls_back_to_unscoped_session(
+    harness: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert harness
     requested = _record_assume_role(
         monkeypatch, lambda given: "PackedPolicyTooLarge" if "Policy" in given else ""
     )
@@ -125,8 +127,8 @@ def test_oversized_policy_falls_back_to_unscoped_session(world: Any, monkeypatch
     assert ["Policy" in request for request in requested] == [True, False]
 
 
-def test_assume_role_error_names_role(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert world
+def test_assume_role_error_names_role(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert harness
     _record_assume_role(monkeypatch, lambda _: "AccessDenied")
     with pytest.raises(ConfigurationError, match=r"role/driftwarden-reader could not be assumed"):
         create_resource_clients(EVENT, make_resources("AWS::SQS::Queue"), create_state_clients(EVENT))

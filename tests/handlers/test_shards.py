@@ -19,7 +19,7 @@ COUNT = 23
 
 
 def route_invokes_to_handler(
-    world: Any, monkeypatch: pytest.MonkeyPatch, fails: Callable[[dict[str, Any]], bool] = lambda _: False
+    harness: Any, monkeypatch: pytest.MonkeyPatch, fails: Callable[[dict[str, Any]], bool] = lambda _: False
 ) -> None:
     """Route lambda:Invoke to the handler, returning a function error for shards that match `fails`."""
     real = BaseClient._make_api_call
@@ -33,7 +33,7 @@ def route_invokes_to_handler(
         event = json.loads(parameters["Payload"])
         if fails(event["shard"]):
             return {"FunctionError": "Unhandled", "Payload": io.BytesIO(b'{"errorType": "TimeoutError"}')}
-        response = world.invoke(event, request_id=f"part-{event['shard']['number']}")
+        response = harness.invoke(event, request_id=f"part-{event['shard']['number']}")
         return {"Payload": io.BytesIO(json.dumps(response).encode())}
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
@@ -42,18 +42,18 @@ def route_invokes_to_handler(
 class ShardedStack:
     """A stack of queues whose shards are scanned in-process."""
 
-    def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.world = world
+    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
         self.invoked_shards: list[dict[str, Any]] = []
         self.failing: Callable[[dict[str, Any]], bool] = lambda _: False
-        world.s3.create_bucket(Bucket="state")
+        harness.s3.create_bucket(Bucket="state")
         self.queues = [
-            world.sqs.create_queue(QueueName=f"q{n}", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
+            harness.sqs.create_queue(QueueName=f"q{n}", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
             for n in range(COUNT)
         ]
         self.deploys = 0
         self.deploy(VisibilityTimeout=30)
-        route_invokes_to_handler(world, monkeypatch, self._fails)
+        route_invokes_to_handler(harness, monkeypatch, self._fails)
         monkeypatch.setenv("STATE_BUCKET", "state")
 
     def _fails(self, shard: dict[str, Any]) -> bool:
@@ -73,7 +73,7 @@ class ShardedStack:
         }
         state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows, "outputs": {}}
         body = json.dumps(state | {"lastModified": 1_738_310_000_000 + self.deploys})
-        self.world.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=body)
+        self.harness.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=body)
 
     @staticmethod
     def fake_lookup(record: ResourceState, *_: Any, **__: Any) -> LookupResult:
@@ -93,27 +93,27 @@ class ShardedStack:
     def edit(self, *numbers: int) -> None:
         """Change queues by hand."""
         for number in numbers:
-            self.world.sqs.set_queue_attributes(
+            self.harness.sqs.set_queue_attributes(
                 QueueUrl=self.queues[number], Attributes={"VisibilityTimeout": "120"}
             )
 
     def scan(self, shard_size: int, request_id: str) -> tuple[dict[str, Any], dict[str, Any]]:
         """Run a scan and return its response and report."""
         event = {"stack": "Shop", "region": "us-east-1", "shardResources": shard_size}
-        response = self.world.invoke(event, request_id=request_id)
-        return response, self.world.report(response["report"])
+        response = self.harness.invoke(event, request_id=request_id)
+        return response, self.harness.report(response["report"])
 
 
 @pytest.fixture
-def sharded(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShardedStack:
-    return ShardedStack(world, monkeypatch)
+def sharded(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShardedStack:
+    return ShardedStack(harness, monkeypatch)
 
 
 def test_merged_report_equals_unsharded_report(sharded: ShardedStack) -> None:
     sharded.edit(1, 2, 22)
     sharded_response, split = sharded.scan(10, "split")
     assert sorted(part["number"] for part in sharded.invoked_shards) == [0, 1, 2]
-    (alert,) = sharded.world.alerts()
+    (alert,) = sharded.harness.alerts()
     assert json.loads(alert["Message"])["summary"]["drifted"] == 3
     full_response, whole = sharded.scan(COUNT, "whole")
     assert len(sharded.invoked_shards) == 3

@@ -44,9 +44,9 @@ def _zip_code(text: str) -> bytes:
 class ShopStack:
     """A stack with a function and a queue whose template declares few properties."""
 
-    def __init__(self, world: Any) -> None:
-        self._world = world
-        world.s3.create_bucket(Bucket="state")
+    def __init__(self, harness: Any) -> None:
+        self._harness = harness
+        harness.s3.create_bucket(Bucket="state")
         self.functions: Any = boto3.client("lambda")
         role = boto3.client("iam").create_role(RoleName="worker", AssumeRolePolicyDocument="{}")["Role"][
             "Arn"
@@ -58,7 +58,7 @@ class ShopStack:
             Role=role,
             Code={"ZipFile": _zip_code("1")},
         )
-        self.url = world.sqs.create_queue(QueueName="orders")["QueueUrl"]
+        self.url = harness.sqs.create_queue(QueueName="orders")["QueueUrl"]
         self.rows: dict[str, Any] = {
             "Worker": {
                 "physicalId": "worker",
@@ -82,7 +82,7 @@ class ShopStack:
             "outputs": {},
             "lastModified": when,
         }
-        self._world.s3.put_object(Bucket="state", Key=STATE_KEY, Body=json.dumps(state))
+        self._harness.s3.put_object(Bucket="state", Key=STATE_KEY, Body=json.dumps(state))
 
     def edit_code(self, text: str) -> None:
         self.functions.update_function_code(FunctionName="worker", ZipFile=_zip_code(text))
@@ -90,19 +90,19 @@ class ShopStack:
     def scan(self, **event: Any) -> dict[str, Any]:
         """Run a scan and return its report."""
         self.scans += 1
-        response = self._world.invoke(
+        response = self._harness.invoke(
             {"stack": "Shop", "region": "us-east-1", **event}, request_id=f"request-{self.scans}"
         )
-        document: dict[str, Any] = self._world.report(response["report"])
+        document: dict[str, Any] = self._harness.report(response["report"])
         return document
 
     def load_snapshot(self) -> dict[str, Any]:
-        document: dict[str, Any] = self._world.report(SNAPSHOT_KEY)
+        document: dict[str, Any] = self._harness.report(SNAPSHOT_KEY)
         return document
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     call = BaseClient._make_api_call
 
@@ -114,7 +114,7 @@ def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
     # A freshly written state would otherwise count as a deployment in progress.
     monkeypatch.setattr("driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "")
-    stack = ShopStack(world)
+    stack = ShopStack(harness)
     stack.write_state()
     return stack
 
@@ -134,7 +134,7 @@ def get_finding_states(report: dict[str, Any]) -> dict[str, str]:
     }
 
 
-def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
+def test_detects_edited_function_code(harness: Any, shop: ShopStack) -> None:
     shop.scan()
     before = shop.load_snapshot()["resources"]["Worker"]
     shop.edit_code("2")
@@ -151,7 +151,7 @@ def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
     ]
     (severity,) = report["report"]["severities"]
     assert (severity["level"], severity["path"]) == ("high", "CodeSha256")
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     assert "CodeSha256" in alert["Message"]
 
 
@@ -162,9 +162,9 @@ def test_detects_change_to_undeclared_property(shop: ShopStack) -> None:
 
 
 def test_shards_and_full_scan_share_one_snapshot(
-    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    route_invokes_to_handler(world, monkeypatch)
+    route_invokes_to_handler(harness, monkeypatch)
     shop.scan(shardResources=1)
     assert shop.load_snapshot()["resources"].keys() == {"Worker", "Orders"}
     shop.edit_code("2")
@@ -173,23 +173,23 @@ def test_shards_and_full_scan_share_one_snapshot(
     assert shop.scan()["report"] == sharded["report"]
 
 
-def test_unchanged_stack_sends_no_alert(world: Any, shop: ShopStack) -> None:
+def test_unchanged_stack_sends_no_alert(harness: Any, shop: ShopStack) -> None:
     assert [shop.scan()["exitStatus"] for _ in range(3)] == [0, 0, 0]
-    assert world.alerts() == []
+    assert harness.alerts() == []
 
 
-def test_unchanged_snapshot_is_not_rewritten(world: Any, shop: ShopStack) -> None:
+def test_unchanged_snapshot_is_not_rewritten(harness: Any, shop: ShopStack) -> None:
     shop.scan()
-    first = world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["LastModified"], shop.load_snapshot()
-    world.s3.put_object(
-        Bucket="reports", Key=SNAPSHOT_KEY, Body=world.body(SNAPSHOT_KEY), Metadata={"mark": "1"}
+    first = harness.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["LastModified"], shop.load_snapshot()
+    harness.s3.put_object(
+        Bucket="reports", Key=SNAPSHOT_KEY, Body=harness.body(SNAPSHOT_KEY), Metadata={"mark": "1"}
     )
     shop.scan()
-    assert world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["Metadata"] == {"mark": "1"}
+    assert harness.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["Metadata"] == {"mark": "1"}
     assert shop.load_snapshot() == first[1]
 
 
-def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: ShopStack) -> None:
+def test_empty_resource_snapshot_stays_unchanged(harness: Any, shop: ShopStack) -> None:
     boto3.client("ssm").put_parameter(Name="limit", Type="String", Value="5")
     declared = {"Name": "limit", "Type": "String", "Value": "5", "Tier": "Standard", "DataType": "text"}
     unset = {"AllowedPattern": "", "Description": "", "Policies": [], "Tags": {}}
@@ -204,15 +204,15 @@ def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: ShopStack) ->
     assert shop.load_snapshot() == first
 
 
-def test_change_persists_until_restored_then_resolves_once(world: Any, shop: ShopStack) -> None:
+def test_change_persists_until_restored_then_resolves_once(harness: Any, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
     states = [get_finding_states(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
-    world.alerts()
+    harness.alerts()
     shop.edit_code("1")
     report = shop.scan()
     assert (states, get_finding_states(report), report["exitStatus"]) == (["new", "persisting"], {}, 0)
-    (alert,) = world.alerts()
+    (alert,) = harness.alerts()
     assert alert["MessageAttributes"]["change"]["Value"] == "resolved"
 
 
@@ -227,16 +227,16 @@ def test_code_deploy_resets_code_snapshot(shop: ShopStack) -> None:
 
 
 def test_snapshot_is_not_saved_during_deploy(
-    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
         "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "the stack is locked"
     )
     shop.scan()
-    assert SNAPSHOT_KEY not in world.stored()
+    assert SNAPSHOT_KEY not in harness.stored()
 
 
-def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack) -> None:
+def test_attachments_from_other_stacks_are_excluded(harness: Any, shop: ShopStack) -> None:
     topic = boto3.client("sns").create_topic(Name="news")["TopicArn"]
     shop.rows["News"] = {
         "physicalId": topic,
@@ -258,22 +258,22 @@ def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack)
     assert get_changes(shop.scan()) == {}
 
 
-def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: ShopStack) -> None:
+def test_upgrade_recaptures_values_but_keeps_reported_changes(harness: Any, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.scan()
     snapshot = shop.load_snapshot()
     snapshot["resources"]["Worker"]["toolVersion"] = "0.0.1"
     snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
-    world.s3.put_object(
+    harness.s3.put_object(
         Bucket="reports", Key=SNAPSHOT_KEY, Body=StackSnapshot.model_validate(snapshot).to_json_bytes()
     )
     assert [list(get_changes(shop.scan())) for _ in range(2)] == [["Worker.CodeSha256"]] * 2
 
 
-def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: ShopStack) -> None:
+def test_ignore_rules_apply_to_snapshot_changes(harness: Any, shop: ShopStack) -> None:
     rule = '[[ignore]]\nstack = "Shop"\nlogical_id = "Worker"\npath = "CodeSha256"\nreason = "hot fixes"\n'
-    world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+    harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     shop.scan()
     shop.edit_code("2")
     report = shop.scan()
@@ -296,12 +296,12 @@ def test_snapshot_changes_follow_undeclared_setting(
 
 class TestUnavailableData:
     def test_unavailable_snapshot_makes_findings_unknown(
-        self, world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         shop.scan()
         shop.edit_code("2")
         shop.scan()
-        world.alerts()
+        harness.alerts()
 
         def throttle(bucket: Any, key: str) -> Any:
             raise bucket.build_error(
@@ -313,7 +313,7 @@ class TestUnavailableData:
         assert report["snapshotReset"] is True
         assert "were not compared with the snapshot" in report["report"]["warnings"][0]
         assert get_finding_states(report) == {"Worker.CodeSha256": "unknown"}
-        assert world.alerts() == []
+        assert harness.alerts() == []
         monkeypatch.undo()
 
     def test_unread_resource_keeps_its_snapshot(
@@ -329,8 +329,8 @@ class TestUnavailableData:
         assert shop.load_snapshot()["resources"]["Worker"] == snapshot
 
     @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 9}', b"\xff"])
-    def test_malformed_snapshot_is_recreated(self, world: Any, shop: ShopStack, body: bytes) -> None:
-        world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=body)
+    def test_malformed_snapshot_is_recreated(self, harness: Any, shop: ShopStack, body: bytes) -> None:
+        harness.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=body)
         assert shop.scan()["exitStatus"] == 0
         shop.edit_code("2")
         assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
@@ -340,7 +340,7 @@ class TestSecrets:
     """Secrets are stored as an HMAC under a KMS data key, or omitted."""
 
     @pytest.fixture
-    def with_key(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def with_key(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
 
     @pytest.fixture
@@ -356,13 +356,13 @@ class TestSecrets:
 
         return plant
 
-    def collect_outputs(self, world: Any) -> str:
-        stored = "".join(world.body(key) for key in world.stored())
-        return "".join((stored, json.dumps(world.alerts()), world.log(), world.printed()))
+    def collect_outputs(self, harness: Any) -> str:
+        stored = "".join(harness.body(key) for key in harness.stored())
+        return "".join((stored, json.dumps(harness.alerts()), harness.log(), harness.printed()))
 
     @pytest.mark.usefixtures("with_key")
     def test_changed_secret_is_detected_and_masked(
-        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
@@ -370,21 +370,21 @@ class TestSecrets:
         assert shop.scan()["exitStatus"] == 0
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
-        assert "battery" not in self.collect_outputs(world)
+        assert "battery" not in self.collect_outputs(harness)
 
     def test_secret_is_omitted_without_kms_key(
-        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
         assert "Handler" not in shop.load_snapshot()["resources"]["Worker"]["values"]
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {}
-        assert "battery" not in self.collect_outputs(world)
+        assert "battery" not in self.collect_outputs(harness)
 
     @pytest.mark.usefixtures("with_key")
     def test_missing_kms_key_preserves_snapshot(
-        self, world: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
+        self, harness: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
@@ -392,11 +392,11 @@ class TestSecrets:
         monkeypatch.setenv("MEMORY_KEY", "")
         report = shop.scan()
         assert (report["snapshotReset"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
-        assert "battery" not in self.collect_outputs(world)
+        assert "battery" not in self.collect_outputs(harness)
 
     @pytest.mark.usefixtures("with_key")
     def test_secret_hashes_differ_between_snapshots(
-        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         digests = []
@@ -404,7 +404,7 @@ class TestSecrets:
             shop.scan()
             digests.append(shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"])
             for key in (SNAPSHOT_KEY, f"{SNAPSHOT_KEY}.backup"):
-                world.s3.delete_object(Bucket="reports", Key=key)
+                harness.s3.delete_object(Bucket="reports", Key=key)
         assert digests[0] != digests[1]
 
 

@@ -179,7 +179,7 @@ def test_restores_route_target_of_different_type(network: Network) -> None:
 
 HTTPS = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443}
 SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22}
-WORLD = {"CidrIp": "0.0.0.0/0"}
+ANYWHERE = {"CidrIp": "0.0.0.0/0"}
 OFFICE = {"CidrIp": "198.51.100.0/24", "Description": "office"}
 
 
@@ -191,9 +191,9 @@ def build_permission(ports: dict[str, Any], *ranges: dict[str, str]) -> dict[str
 def group(network: Network) -> str:
     """A group that lets in HTTPS from everywhere and SSH from the office."""
     created = network.create_group()
-    for rule in (build_permission(HTTPS, WORLD), build_permission(SSH, OFFICE)):
+    for rule in (build_permission(HTTPS, ANYWHERE), build_permission(SSH, OFFICE)):
         network.ec2.authorize_security_group_ingress(GroupId=created, IpPermissions=[rule])
-    template = {"SecurityGroupIngress": [{**HTTPS, **WORLD}, {**SSH, **OFFICE}], "VpcId": network.vpc}
+    template = {"SecurityGroupIngress": [{**HTTPS, **ANYWHERE}, {**SSH, **OFFICE}], "VpcId": network.vpc}
     network.sandbox.record("Group", "AWS::EC2::SecurityGroup", created, template)
     return created
 
@@ -203,7 +203,7 @@ def list_operations(calls: Calls) -> list[str]:
 
 
 def test_an_added_rule_is_revoked_and_nothing_else(network: Network, group: str) -> None:
-    rule = build_permission({"IpProtocol": "tcp", "FromPort": 3389, "ToPort": 3389}, WORLD)
+    rule = build_permission({"IpProtocol": "tcp", "FromPort": 3389, "ToPort": 3389}, ANYWHERE)
 
     def edit() -> None:
         network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
@@ -226,7 +226,7 @@ def test_authorizes_before_revoking(network: Network, group: str) -> None:
     def edit() -> None:
         narrow = build_permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
         network.ec2.revoke_security_group_ingress(
-            GroupId=group, IpPermissions=[build_permission(HTTPS, WORLD)]
+            GroupId=group, IpPermissions=[build_permission(HTTPS, ANYWHERE)]
         )
         network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[narrow])
 
@@ -256,8 +256,10 @@ def test_revokes_added_egress_and_keeps_default_rule(network: Network, group: st
 
 def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Network, group: str) -> None:
     network.sandbox.settings = ScanSettings(undeclared="drift")
-    everything = {"IpProtocol": "-1", "IpRanges": [WORLD]}
-    network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[build_permission(HTTPS, WORLD)])
+    everything = {"IpProtocol": "-1", "IpRanges": [ANYWHERE]}
+    network.ec2.authorize_security_group_egress(
+        GroupId=group, IpPermissions=[build_permission(HTTPS, ANYWHERE)]
+    )
     network.ec2.revoke_security_group_egress(GroupId=group, IpPermissions=[everything])
     network.sandbox.clear_calls()
 

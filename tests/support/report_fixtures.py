@@ -81,7 +81,7 @@ def timeline(document: Factory) -> ScanTimeline:
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
+def destinations(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
     """Create a reports bucket, an alerts topic and a queue subscribed to it."""
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         monkeypatch.delenv(name)

@@ -31,7 +31,7 @@ def find_declarations(
     for declaration in collection.declared_by:
         by_key = {
             key: record
-            for record in resources.of_type(declaration.resource_type)
+            for record in resources.find_by_type(declaration.resource_type)
             if _targets_parent(declaration, record, names)
             for key in (_list_keys(declaration, record) if collection.identity else [""])
         }
@@ -40,7 +40,7 @@ def find_declarations(
                 owner or by_key.get(collection.identify(child, declaration.child_key))
                 for owner, child in zip(owners, children, strict=True)
             ]
-    for record in resources.of_type(SDK_CALL_TYPE):
+    for record in resources.find_by_type(SDK_CALL_TYPE):
         for request in _list_sdk_requests(record, collection.created_by, names):
             owners = [
                 owner or (record if _creates(request, collection, child, names) else None)

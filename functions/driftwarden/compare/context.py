@@ -31,7 +31,7 @@ class ComparisonContext:
             by_type.setdefault(record.resource_type, []).append(record)
         object.__setattr__(self, "by_type", by_type)
 
-    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Iterate over the stack's resources of the given types."""
         return chain.from_iterable(self.by_type.get(name, ()) for name in type_names)
 

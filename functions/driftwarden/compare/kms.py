@@ -23,7 +23,7 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
             continue
         if (target := _find_alias_target(alias.group(1), context)) is not None:
             return _extract_key_id(target) == _extract_key_id(key_text)
-        stack_keys = (_extract_key_id(key.physical_id) for key in context.of_type("AWS::KMS::Key"))
+        stack_keys = (_extract_key_id(key.physical_id) for key in context.find_by_type("AWS::KMS::Key"))
         if alias.group(1).startswith("alias/aws/") and _extract_key_id(key_text) in stack_keys:
             return False  # An AWS managed alias never targets a customer managed key.
         return _is_local_key(key_text, context)
@@ -31,7 +31,7 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
 
 
 def _find_alias_target(alias: str, context: ComparisonContext) -> str | None:
-    for record in context.of_type("AWS::KMS::Alias"):
+    for record in context.find_by_type("AWS::KMS::Alias"):
         if alias in (record.physical_id, record.properties.get("AliasName")):
             target = record.properties.get("TargetKeyId")
             return target if isinstance(target, str) else None

@@ -52,7 +52,7 @@ def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResou
     record = differ.record
     # Some physical ids, such as a stage name, are unique only within a parent that is set at creation.
     scope = _TARGET_PROPERTIES | {path[0] for path in differ.root.rules.create_only if len(path) == 1}
-    for other in differ.context.other_stacks.of_type(record.resource_type):
+    for other in differ.context.other_stacks.find_by_type(record.resource_type):
         names = scope & record.properties.keys() & other.properties.keys()
         if _is_account_wide(differ) or (
             other.physical_id == record.physical_id

@@ -20,7 +20,7 @@ def get_principal_aliases(context: ComparisonContext) -> dict[str, str]:
     """
     return {
         alias: arn
-        for record in context.of_type(*UNIQUE_ID_ATTRIBUTES, OAI)
+        for record in context.find_by_type(*UNIQUE_ID_ATTRIBUTES, OAI)
         for alias, arn in _iter_aliases(record)
     }
 

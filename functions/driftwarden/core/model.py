@@ -138,12 +138,12 @@ class OtherStacks:
     The first call may read the whole bucket, so use it only for what the stack itself does not explain.
     """
 
-    def of_type(self, *type_names: str) -> Iterator[ForeignResource]:
+    def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         """Yield the resources of the given types in the same region, or in any region for global types."""
         return iter(())
 
     def describe_failure(self) -> str:
-        """Return why some stacks could not be checked, or "" if `of_type` is complete."""
+        """Return why some stacks could not be checked, or "" if `find_by_type` is complete."""
         return ""
 
 

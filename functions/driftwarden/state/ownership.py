@@ -104,7 +104,7 @@ class _IndexedStacks(OtherStacks):
     index: OwnershipIndex
     ref: StackRef
 
-    def of_type(self, *type_names: str) -> Iterator[ForeignResource]:
+    def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         for name in type_names:
             any_region = name.startswith(_CROSS_REGION_TYPES)
             for resource in self.index.list_resources(name):

@@ -92,14 +92,14 @@ class ApiCallRecorder:
 class GateHarness:
     """Invokes the handlers in place of the state machines."""
 
-    def __init__(self, world: Any, calls: ApiCallRecorder) -> None:
-        self.world = world
+    def __init__(self, harness: Any, calls: ApiCallRecorder) -> None:
+        self.harness = harness
         self.calls = calls
         self.milliseconds: list[int] = []
         self.queues = {name: self._create_queue(name.lower()) for name in ("Orders", "Returns")}
 
     def _create_queue(self, name: str) -> str:
-        sqs = self.world.sqs
+        sqs = self.harness.sqs
         return str(sqs.create_queue(QueueName=name, Attributes={"VisibilityTimeout": "30"})["QueueUrl"])
 
     def record(self, stack: str = "Shop", **observed: Any) -> None:
@@ -121,12 +121,12 @@ class GateHarness:
             "lastModified": 1_738_310_000_000,
         }
         key = f"cdkd/{stack}/us-east-1/state.json"
-        self.world.s3.put_object(Bucket="state", Key=key, Body=json.dumps(state))
+        self.harness.s3.put_object(Bucket="state", Key=key, Body=json.dumps(state))
 
     def drift(self, *names: str, seconds: int = 120) -> None:
         """Change the visibility timeout of live queues."""
         for name in names or tuple(self.queues):
-            self.world.sqs.set_queue_attributes(
+            self.harness.sqs.set_queue_attributes(
                 QueueUrl=self.queues[name], Attributes={"VisibilityTimeout": str(seconds)}
             )
         self.calls.recorded.clear()
@@ -148,27 +148,27 @@ class GateHarness:
         return restore
 
     def _read_bucket(self, bucket: str) -> dict[str, Any]:
-        objects = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
+        objects = self.harness.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
         return {item["Key"]: self._read_object(bucket, item["Key"]) for item in objects}
 
     def _read_object(self, bucket: str, key: str) -> dict[str, Any]:
-        response = self.world.s3.get_object(Bucket=bucket, Key=key)
+        response = self.harness.s3.get_object(Bucket=bucket, Key=key)
         saved = {name: response[name] for name in ("ContentType", "Metadata")}
         return {**saved, "Body": response["Body"].read(), "ETag": response["ETag"]}
 
     def _restore_bucket(self, bucket: str, saved: dict[str, Any]) -> None:
-        objects = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
+        objects = self.harness.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
         tags = {item["Key"]: item["ETag"] for item in objects}
         for key in tags.keys() - saved.keys():
-            self.world.s3.delete_object(Bucket=bucket, Key=key)
+            self.harness.s3.delete_object(Bucket=bucket, Key=key)
         for key, object_ in saved.items():
             if tags.get(key) != object_["ETag"]:
                 put = {name: value for name, value in object_.items() if name != "ETag"}
-                self.world.s3.put_object(Bucket=bucket, Key=key, **put)
+                self.harness.s3.put_object(Bucket=bucket, Key=key, **put)
 
     def live(self, name: str) -> int:
         """Return a queue's live visibility timeout."""
-        response = self.world.sqs.get_queue_attributes(
+        response = self.harness.sqs.get_queue_attributes(
             QueueUrl=self.queues[name], AttributeNames=["VisibilityTimeout"]
         )
         return int(response["Attributes"]["VisibilityTimeout"])
@@ -176,13 +176,13 @@ class GateHarness:
     @property
     def is_locked(self) -> bool:
         """Whether the stack's lock object exists."""
-        return bool(self.world.s3.list_objects_v2(Bucket="state", Prefix=LOCK)["KeyCount"])
+        return bool(self.harness.s3.list_objects_v2(Bucket="state", Prefix=LOCK)["KeyCount"])
 
     def expire_lock(self) -> None:
         """Expire any leftover lock."""
         if self.is_locked:
-            left = json.loads(self.world.s3.get_object(Bucket="state", Key=LOCK)["Body"].read())
-            self.world.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps({**left, "expiresAt": 1}))
+            left = json.loads(self.harness.s3.get_object(Bucket="state", Key=LOCK)["Body"].read())
+            self.harness.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps({**left, "expiresAt": 1}))
 
     @property
     def states(self) -> FakeStepFunctions:
@@ -299,13 +299,13 @@ class GateHarness:
         plan = self.plan()
         self.request_approval(plan)
         self.decide(plan, resources=list(resources) or None)
-        self.world.alerts()
+        self.harness.alerts()
         return plan
 
     def list_documents(self, kind: str, plan_id: str = "") -> list[dict[str, Any]]:
         """Return the documents under a prefix, optionally only those of one plan."""
-        stored = self.world.stored()
-        return [self.world.report(key) for key in stored if key.startswith(f"{kind}/") and plan_id in key]
+        stored = self.harness.stored()
+        return [self.harness.report(key) for key in stored if key.startswith(f"{kind}/") and plan_id in key]
 
     def call(self, module: Any, event: dict[str, Any]) -> Any:
         """Invoke a handler directly."""
@@ -338,9 +338,9 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[ApiCallRecorder]:
 
 
 @pytest.fixture
-def gate(world: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
+def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
     variables = {
-        "APPROVALS_TOPIC_ARN": world.topic,
+        "APPROVALS_TOPIC_ARN": harness.topic,
         "APPROVAL_SECONDS": "3600",
         **MACHINES,
         "REVERTIBLE_STACKS": json.dumps({"us-east-1/Shop": {}}),
@@ -349,7 +349,7 @@ def gate(world: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) ->
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
-    world.s3.create_bucket(Bucket="state")
-    harness = GateHarness(world, calls)
-    harness.record()
-    return harness
+    harness.s3.create_bucket(Bucket="state")
+    gate = GateHarness(harness, calls)
+    gate.record()
+    return gate

@@ -113,12 +113,12 @@ def test_any_unverified_invocation_is_rejected_without_writes(
 ) -> None:
     if isinstance(event, dict) and event.get("step") == "plan":
         event["step"] = step
-    before = gate.world.stored()
+    before = gate.harness.stored()
     gate.calls.recorded.clear()
     with pytest.raises(DriftwardenError):
         gate.call(module, event)
     assert gate.calls.writes == []
-    assert gate.world.stored() == before
+    assert gate.harness.stored() == before
 
 
 @pytest.mark.parametrize("name", ["stack", "scheduledTime", "more"])

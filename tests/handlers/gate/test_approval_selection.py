@@ -20,13 +20,13 @@ SECRET = "correct-horse/battery+staple"
 
 
 def get_attributes(gate: Any, name: str) -> dict[str, str]:
-    response = gate.world.sqs.get_queue_attributes(QueueUrl=gate.queues[name], AttributeNames=["All"])
+    response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues[name], AttributeNames=["All"])
     result: dict[str, str] = response["Attributes"]
     return result
 
 
 def get_tags(gate: Any, name: str) -> dict[str, str]:
-    return dict(gate.world.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
+    return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
 
 
 @pytest.fixture
@@ -34,11 +34,11 @@ def drifted_gate(gate: Any) -> Any:
     """Give both queues two drifted properties, an undeclared delay and an undeclared tag."""
     gate.record(MaximumMessageSize=262_144)
     for url in gate.queues.values():
-        gate.world.sqs.set_queue_attributes(
+        gate.harness.sqs.set_queue_attributes(
             QueueUrl=url,
             Attributes={"VisibilityTimeout": "120", "MaximumMessageSize": "2048", "DelaySeconds": "7"},
         )
-        gate.world.sqs.tag_queue(QueueUrl=url, Tags={"made": "by hand"})
+        gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"made": "by hand"})
     gate.calls.recorded.clear()
     return gate
 
@@ -175,7 +175,7 @@ class TestRemovals:
         ) == ("120", {})
 
     def test_plan_with_only_removals_requests_approval(self, gate: Any) -> None:
-        gate.world.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"made": "by hand"})
+        gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"made": "by hand"})
         plan = gate.plan()
         assert (plan["outcome"], plan["resources"], plan["removals"]) == ("planned", 0, 1)
         gate.request_approval(plan)
@@ -194,7 +194,7 @@ class TestRemovals:
     def test_value_added_after_approval_blocks_removal(self, drifted_gate: Any) -> None:
         plan = open_request(drifted_gate)
         drifted_gate.decide(plan, resources=[], removals=["Orders"])
-        drifted_gate.world.sqs.tag_queue(QueueUrl=drifted_gate.queues["Orders"], Tags={"later": "by hand"})
+        drifted_gate.harness.sqs.tag_queue(QueueUrl=drifted_gate.queues["Orders"], Tags={"later": "by hand"})
         drifted_gate.calls.recorded.clear()
         drifted_gate.execute(plan)
         assert drifted_gate.calls.writes == []
@@ -218,9 +218,9 @@ class TestRemovals:
 
 class TestForgedSelection:
     def forge(self, gate: Any, **fields: Any) -> None:
-        (key,) = (key for key in gate.world.stored() if key.startswith("decisions/"))
-        forged = {**gate.world.report(key), **fields}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(forged))
+        (key,) = (key for key in gate.harness.stored() if key.startswith("decisions/"))
+        forged = {**gate.harness.report(key), **fields}
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(forged))
 
     @pytest.mark.parametrize(
         "fields",
@@ -252,7 +252,7 @@ class TestForgedSelection:
 class TestNotification:
     def get_notification(self, gate: Any) -> tuple[dict[str, Any], str]:
         open_request(gate)
-        (alert,) = gate.world.alerts()
+        (alert,) = gate.harness.alerts()
         return json.loads(alert["Message"]), alert["Message"]
 
     def test_lists_undeclared_values_and_removal_input(self, drifted_gate: Any) -> None:
@@ -278,17 +278,17 @@ class TestNotification:
         reference = "{{resolve:secretsmanager:db:SecretString:password}}"
         gate.record(Tags=[{"Key": "login", "Value": reference}])
         for url in gate.queues.values():
-            gate.world.sqs.tag_queue(QueueUrl=url, Tags={"login": SECRET, "copy": f"x{SECRET}"})
-            gate.world.sqs.set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "7"})
+            gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"login": SECRET, "copy": f"x{SECRET}"})
+            gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "7"})
         plan = open_request(gate)
         gate.decide(plan, removals="all", resources=[])
         gate.execute(plan)
         gate.verify(plan)
         gate.notify(plan)
         assert get_attributes(gate, "Orders")["DelaySeconds"] == "0"
-        world = gate.world
-        stored = "".join(world.body(key) for key in world.stored())
-        everything = "".join((stored, json.dumps(world.alerts()), world.log(), world.printed()))
+        harness = gate.harness
+        stored = "".join(harness.body(key) for key in harness.stored())
+        everything = "".join((stored, json.dumps(harness.alerts()), harness.log(), harness.printed()))
         assert "DelaySeconds" in everything
         assert "battery" not in everything
 

@@ -28,7 +28,7 @@ def plan(gate: Any) -> dict[str, Any]:
     gate.drift()
     pending: dict[str, Any] = gate.plan()
     gate.request_approval(pending)
-    gate.world.alerts()
+    gate.harness.alerts()
     return pending
 
 
@@ -50,11 +50,11 @@ def make_decision(plan: dict[str, Any], *resources: str, by: str = "d-1") -> dic
 
 def forge(gate: Any, key: str, document: dict[str, Any]) -> None:
     """Write to the bucket as a principal that bypasses its policy."""
-    gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
 
 
 def receive_notification_kinds(gate: Any) -> list[str]:
-    return [json.loads(notification["Message"])["kind"] for notification in gate.world.alerts()]
+    return [json.loads(notification["Message"])["kind"] for notification in gate.harness.alerts()]
 
 
 def is_unmodified(gate: Any) -> bool:
@@ -284,8 +284,8 @@ class TestForgedRuns:
         assert gate.calls.tokens == ["token-1"]
 
     def test_decision_requires_valid_approval_request(self, gate: Any, plan: dict[str, Any]) -> None:
-        (key,) = [key for key in gate.world.stored() if key.startswith("approvals/")]
-        forge(gate, key, {**gate.world.report(key), "number": 9})
+        (key,) = [key for key in gate.harness.stored() if key.startswith("approvals/")]
+        forge(gate, key, {**gate.harness.report(key), "number": 9})
         with pytest.raises(UnknownPlan, match="no valid run"):
             gate.decide(plan)
 

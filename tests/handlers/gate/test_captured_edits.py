@@ -10,16 +10,16 @@ from tests.handlers.gate.test_approval_selection import approve_and_execute, get
 
 def capture(gate: Any, **observed: Any) -> None:
     location = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
-    state = json.load(gate.world.s3.get_object(**location)["Body"])
+    state = json.load(gate.harness.s3.get_object(**location)["Body"])
     state["resources"]["Orders"]["observedProperties"] = observed
-    gate.world.s3.put_object(**location, Body=json.dumps(state))
+    gate.harness.s3.put_object(**location, Body=json.dumps(state))
 
 
 def test_gate_reverts_a_mismatch_and_removes_an_absorbed_value(gate: Any) -> None:
     capture(gate, VisibilityTimeout=30, Tags=[])
-    gate.world.invoke({"stack": "Shop", "region": "us-east-1"})
+    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     gate.drift("Orders")
-    gate.world.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"by": "hand"})
+    gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"by": "hand"})
     capture(gate, VisibilityTimeout=120, Tags=[{"Key": "by", "Value": "hand"}])
     assert approve_and_execute(gate, resources=["Orders"], removals=["Orders"])["ending"] == "reverted"
     assert (gate.live("Orders"), get_tags(gate, "Orders")) == (30, {})

@@ -62,7 +62,7 @@ def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any
 
 
 def get_recorded_timeouts(gate: Any) -> dict[str, int]:
-    document = json.loads(gate.world.s3.get_object(Bucket="state", Key=STATE)["Body"].read())
+    document = json.loads(gate.harness.s3.get_object(Bucket="state", Key=STATE)["Body"].read())
     return {name: int(row["properties"]["VisibilityTimeout"]) for name, row in document["resources"].items()}
 
 

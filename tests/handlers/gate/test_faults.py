@@ -48,7 +48,7 @@ class TestApprovalRequest:
         gate.calls.fail("PutObject", key="approvals/")
         with pytest.raises(PublishError):
             gate.request_approval(plan)
-        assert gate.world.alerts() == []
+        assert gate.harness.alerts() == []
 
     def test_write_conflict_is_retried(self, gate: Any) -> None:
         gate.drift()
@@ -174,9 +174,9 @@ class TestExecution:
         gate.drift()
         plan = gate.approved("Orders")
         gate.execute(plan)
-        (key,) = [key for key in gate.world.stored() if key.startswith("results/")]
-        started = {**gate.world.report(key), "status": "started"}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(started))
+        (key,) = [key for key in gate.harness.stored() if key.startswith("results/")]
+        started = {**gate.harness.report(key), "status": "started"}
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(started))
         gate.drift("Orders", seconds=77)
         assert gate.execute(plan) == {"results": {"failed": 1}}
         assert gate.calls.writes == []
@@ -212,20 +212,20 @@ class TestExecution:
         gate.drift()
         plan = gate.approved()
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
-        gate.world.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json", Body=json.dumps(lock))
+        gate.harness.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json", Body=json.dumps(lock))
         with pytest.raises(LockHeld, match="locked by deploy"):
             gate.execute(plan)
         assert gate.calls.writes == []
-        gate.world.s3.delete_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json")
+        gate.harness.s3.delete_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json")
         assert gate.execute(plan) == {"results": {"reverted": 2}}
 
     def test_modified_plan_is_not_executed(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
-        (key,) = [key for key in gate.world.stored() if key.startswith("plans/")]
-        stored = gate.world.report(key)
+        (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
+        stored = gate.harness.report(key)
         stored["plan"]["resources"][0]["changes"] = []
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(stored))
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(stored))
         with pytest.raises(PlanMismatch):
             gate.execute(plan)
         assert gate.calls.writes == []
@@ -252,7 +252,7 @@ class TestOutcome:
         assert outcome["ending"] == "reverted"
         gate.calls.recover()
         assert gate.notify(plan)["ending"] == "reverted"
-        assert len(gate.world.alerts()) == 1
+        assert len(gate.harness.alerts()) == 1
 
     def test_unverified_revert_is_partial(self, gate: Any) -> None:
         gate.drift()
@@ -272,9 +272,9 @@ class TestOutcome:
         gate.drift()
         plan = gate.plan()
         gate.request_approval(plan)
-        gate.world.alerts()
+        gate.harness.alerts()
         assert gate.notify(plan, "expired")["ending"] == "expired"
-        (notification,) = gate.world.alerts()
+        (notification,) = gate.harness.alerts()
         assert notification["Subject"] == "[revert] Shop us-east-1: expired, nothing was changed"
 
 

@@ -74,7 +74,7 @@ class ScriptedFunctions:
 
 
 @pytest.fixture
-def script(world: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
+def script(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
     functions = ScriptedFunctions(Interpreter(monkeypatch))
     yield functions
     functions.interpreter.stop()
@@ -208,7 +208,7 @@ class TestRuns:
         ended, _ = script.run()
         assert (ended["status"], ended["error"]) == ("FAILED", "NotificationFailed")
 
-    def test_run_expires_without_decision(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_run_expires_without_decision(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         script = ScriptedFunctions(Interpreter(monkeypatch, approval_seconds=1))
         script.decision = ""
         _, states = script.run()
@@ -218,7 +218,7 @@ class TestRuns:
 
 class TestFourEyes:
     @pytest.fixture
-    def strict(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
+    def strict(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
         script = ScriptedFunctions(Interpreter(monkeypatch, four_eyes=True))
         script.responses["identify"] = [{"requester": "arn:ann", "approver": "arn:bob"}]
         yield script
@@ -323,8 +323,8 @@ class TestWithRealHandlers:
         forged_run = interpreter.start("run", forged, name=f"{plan['planId']}-2")
         assert interpreter.wait_for_end(forged_run)["error"] == "UnverifiedInvocationError"
         assert "execute" not in interpreter.calls
-        kinds = [json.loads(notification["Message"])["kind"] for notification in gate.world.alerts()]
-        assert sorted(kinds) == ["approvalWanted", "callRefused", "callRefused"]
+        kinds = [json.loads(notification["Message"])["kind"] for notification in gate.harness.alerts()]
+        assert sorted(kinds) == ["approvalRequested", "callRefused", "callRefused"]
 
 
 def _wrap_handler(module: Any) -> Callable[[dict[str, Any]], Any]:

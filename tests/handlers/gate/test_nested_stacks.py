@@ -19,38 +19,38 @@ def nested(gate: Any) -> Any:
     for stack, child in (("Shop", "Data"), ("Shop~Data", "Queues")):
         row = {"resourceType": "AWS::CloudFormation::Stack", "physicalId": child, "properties": {}}
         body = json.dumps({"version": 8, "resources": {child: row}})
-        gate.world.s3.put_object(Bucket="state", Key=f"cdkd/{stack}/us-east-1/state.json", Body=body)
+        gate.harness.s3.put_object(Bucket="state", Key=f"cdkd/{stack}/us-east-1/state.json", Body=body)
     gate.record(NESTED)
     gate.drift("Orders")
     return gate
 
 
 def list_alerted_stacks(gate: Any) -> list[str]:
-    return [json.loads(envelope["Message"])["stack"] for envelope in gate.world.alerts()]
+    return [json.loads(envelope["Message"])["stack"] for envelope in gate.harness.alerts()]
 
 
 @pytest.mark.parametrize("can_list", [True, False])
 def test_drift_in_a_nested_stack_is_alerted_once(nested: Any, can_list: bool) -> None:
     if not can_list:
         nested.calls.fail("ListObjectsV2", "AccessDenied")
-    response = nested.world.invoke(EVENT)
+    response = nested.harness.invoke(EVENT)
     assert response["exitStatus"] == 1
     assert [entry["stack"] for entry in response["nested"]] == ["Shop~Data", NESTED]
-    nested.world.invoke(EVENT | {"stack": NESTED, "nested": False})
+    nested.harness.invoke(EVENT | {"stack": NESTED, "nested": False})
     assert list_alerted_stacks(nested) == [NESTED]
 
 
 def test_unreadable_parent_does_not_stop_nested_scans(nested: Any) -> None:
-    nested.world.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=b"{")
+    nested.harness.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=b"{")
     with pytest.raises(DriftwardenError):
-        nested.world.invoke(EVENT)
+        nested.harness.invoke(EVENT)
     assert list_alerted_stacks(nested) == ["Shop", NESTED]
 
 
 def test_stacks_with_another_scanner_are_skipped(nested: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert "nested" not in nested.world.invoke(EVENT | {"nested": False})
+    assert "nested" not in nested.harness.invoke(EVENT | {"nested": False})
     monkeypatch.setenv("EXCLUDED_NESTED_STACKS", '["Shop~Data"]')
-    assert "nested" not in nested.world.invoke(EVENT)
+    assert "nested" not in nested.harness.invoke(EVENT)
 
 
 def test_nested_stack_inherits_the_permission_to_revert(nested: Any) -> None:

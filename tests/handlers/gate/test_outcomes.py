@@ -15,7 +15,7 @@ from driftwarden.remediation.writes import apply_update
 
 def add_public_policy(gate: Any) -> None:
     policy = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
-    gate.world.sqs.set_queue_attributes(
+    gate.harness.sqs.set_queue_attributes(
         QueueUrl=gate.queues["Returns"], Attributes={"Policy": json.dumps(policy)}
     )
 
@@ -29,7 +29,7 @@ def run_revert(gate: Any, decision: str) -> tuple[str, dict[str, Any]]:
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
-    (outcome,) = (alert for alert in gate.world.alerts() if "stillDrifted" in alert["Message"])
+    (outcome,) = (alert for alert in gate.harness.alerts() if "stillDrifted" in alert["Message"])
     return outcome["Subject"], json.loads(outcome["Message"])
 
 
@@ -51,7 +51,9 @@ def test_one_input_approves_all_reverts_and_removals(gate: Any) -> None:
 def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     def write_with_side_effect(update: Any) -> None:
         apply_update(update)
-        gate.world.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"DelaySeconds": "9"})
+        gate.harness.sqs.set_queue_attributes(
+            QueueUrl=gate.queues["Orders"], Attributes={"DelaySeconds": "9"}
+        )
 
     monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effect)
     monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)

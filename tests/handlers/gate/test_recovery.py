@@ -27,12 +27,12 @@ def plan(gate: Any) -> dict[str, Any]:
     gate.drift()
     pending: dict[str, Any] = gate.plan()
     gate.request_approval(pending)
-    gate.world.alerts()
+    gate.harness.alerts()
     return pending
 
 
 def receive_notifications(gate: Any) -> list[dict[str, Any]]:
-    return [json.loads(notification["Message"]) for notification in gate.world.alerts()]
+    return [json.loads(notification["Message"]) for notification in gate.harness.alerts()]
 
 
 class TestUndeliveredDecision:
@@ -71,11 +71,11 @@ class TestUndeliveredDecision:
         self, gate: Any, recorded: dict[str, Any], forged: dict[str, Any]
     ) -> None:
         key = f"decisions/{recorded['planId']}/1.json"
-        tampered = {**gate.world.report(key), **forged}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
-        gate.world.alerts()
+        tampered = {**gate.harness.report(key), **forged}
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
+        gate.harness.alerts()
         assert gate.decide(recorded, by="d-2", resources=["Returns"])["decision"] == "approve"
-        (alert,) = gate.world.alerts()
+        (alert,) = gate.harness.alerts()
         assert "find who wrote it" in alert["Message"].lower()
         assert gate.execute(recorded) == {"results": {"reverted": 1}}
         assert (gate.live("Orders"), gate.live("Returns")) == (120, 30)
@@ -83,12 +83,12 @@ class TestUndeliveredDecision:
     def test_forgery_after_delivery_is_kept_as_evidence(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         key = f"decisions/{plan['planId']}/1.json"
-        tampered = {**gate.world.report(key), "resources": ["Orders", "Returns"]}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
+        tampered = {**gate.harness.report(key), "resources": ["Orders", "Returns"]}
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute")
         with pytest.raises(UnverifiedInvocationError, match="does not match the input of"):
             gate.decide(plan, by="d-2")
-        assert gate.world.report(key) == tampered
+        assert gate.harness.report(key) == tampered
 
 
 class TestCancellation:
@@ -96,7 +96,7 @@ class TestCancellation:
         gate.cancel(plan)
         assert gate.calls.tokens == ["token-1"]
         assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
-        (notification,) = gate.world.alerts()
+        (notification,) = gate.harness.alerts()
         assert notification["Subject"] == "[revert] Shop us-east-1: cancelled, nothing was changed"
 
     def test_late_cancellation_reports_existing_decision(self, gate: Any, plan: dict[str, Any]) -> None:
@@ -113,8 +113,8 @@ class TestCancellation:
     def test_a_plan_that_is_missing_can_be_rejected_and_not_approved(
         self, gate: Any, plan: dict[str, Any]
     ) -> None:
-        (key,) = [key for key in gate.world.stored() if key.startswith("plans/")]
-        gate.world.s3.delete_object(Bucket="reports", Key=key)
+        (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
+        gate.harness.s3.delete_object(Bucket="reports", Key=key)
         with pytest.raises(UnknownPlan):
             gate.decide(plan)
         assert gate.list_documents("decisions") == []
@@ -148,7 +148,7 @@ class TestNotifications:
     def test_stopped_run_is_published_with_results(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
-        gate.world.alerts()
+        gate.harness.alerts()
         assert gate.stop(plan, cause="wrong stack")["ending"] == "stopped"
         (notification,) = receive_notifications(gate)
         assert notification["kind"] == "stopped"
@@ -172,7 +172,7 @@ class TestProgress:
     def test_no_start_is_recorded_while_locked(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
-        gate.world.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps(lock))
+        gate.harness.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps(lock))
         with pytest.raises(LockHeld):
             gate.execute(plan)
         assert gate.list_documents("results") == []
@@ -221,7 +221,7 @@ class TestProgress:
 
 class TestEmptyPlan:
     def test_unrevertible_drift_is_reported(self, gate: Any) -> None:
-        gate.world.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
+        gate.harness.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
         response = gate.plan()
         assert response["outcome"] == "nothingRevertible"
         assert "Orders (deleted): " in response["why"]

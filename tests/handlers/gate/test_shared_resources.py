@@ -30,7 +30,7 @@ def get_conflict_warnings(gate: Any) -> list[str]:
 def test_plan_and_notification_warn_about_other_stack(shared: Any) -> None:
     (warning,) = get_conflict_warnings(shared)
     assert warning.startswith(CONFLICT_WARNING)
-    (notification,) = shared.world.alerts()
+    (notification,) = shared.harness.alerts()
     assert CONFLICT_WARNING in json.dumps(notification)
 
 
@@ -45,7 +45,7 @@ def test_other_stack_need_not_be_watched(shared: Any, monkeypatch: pytest.Monkey
 
 
 def test_unreadable_sibling_state_does_not_block_plan(shared: Any) -> None:
-    shared.world.s3.put_object(Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{")
+    shared.harness.s3.put_object(Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{")
     assert get_conflict_warnings(shared) == []
 
 

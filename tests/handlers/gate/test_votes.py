@@ -124,9 +124,9 @@ def test_an_approval_of_an_earlier_run_of_the_plan_does_not_count(quorum_gate: A
 
 class TestForgedVotes:
     def forge(self, gate: Any, execution: str, **fields: Any) -> None:
-        (key,) = [key for key in gate.world.stored() if key.startswith("decisions/")]
-        vote = {**gate.world.report(key), "execution": execution, **fields}
-        gate.world.s3.put_object(
+        (key,) = [key for key in gate.harness.stored() if key.startswith("decisions/")]
+        vote = {**gate.harness.report(key), "execution": execution, **fields}
+        gate.harness.s3.put_object(
             Bucket="reports", Key=f"{key.rpartition('/')[0]}/forged.json", Body=json.dumps(vote)
         )
 
@@ -145,8 +145,8 @@ class TestForgedVotes:
     @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b"\xff"])
     def test_malformed_vote_is_ignored(self, quorum_gate: Any, body: bytes) -> None:
         quorum_gate.decide(quorum_gate.open)
-        (key,) = [key for key in quorum_gate.world.stored() if key.startswith("decisions/")]
-        quorum_gate.world.s3.put_object(Bucket="reports", Key=f"{key.rpartition('/')[0]}/x.json", Body=body)
+        (key,) = [key for key in quorum_gate.harness.stored() if key.startswith("decisions/")]
+        quorum_gate.harness.s3.put_object(Bucket="reports", Key=f"{key.rpartition('/')[0]}/x.json", Body=body)
         assert quorum_gate.decide(quorum_gate.open, by="d-1")["missing"] == 1
 
     def test_executor_checks_approval_count(self, quorum_gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -192,5 +192,5 @@ class TestApproverIdentities:
 
 
 def test_notification_includes_required_approvals(quorum_gate: Any) -> None:
-    (alert,) = quorum_gate.world.alerts()
+    (alert,) = quorum_gate.harness.alerts()
     assert json.loads(alert["Message"])["decide"]["approvals"] == 2

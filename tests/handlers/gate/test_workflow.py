@@ -82,7 +82,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert (gate.live("Orders"), gate.live("Returns")) == (30, 30)
     assert gate.verify(plan) == {"inSync": 2}
     assert gate.notify(plan)["ending"] == "reverted"
-    (notification,) = gate.world.alerts()
+    (notification,) = gate.harness.alerts()
     assert notification["Subject"] == "[revert] Shop us-east-1: reverted"
 
 
@@ -98,7 +98,7 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan, token="very-secret-token")
-    (notification,) = gate.world.alerts()
+    (notification,) = gate.harness.alerts()
     payload = json.loads(notification["Message"])
     assert payload["decide"]["approveSome"] == {
         "planId": plan["planId"],
@@ -107,17 +107,17 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
         "resources": ["Orders"],
     }
     assert payload["expiresAt"] == "2999-01-01T01:00:00Z"
-    assert notification["MessageAttributes"]["kind"]["Value"] == "approvalWanted"
-    assert "very-secret-token" not in json.dumps(notification) + gate.world.printed() + gate.world.log()
+    assert notification["MessageAttributes"]["kind"]["Value"] == "approvalRequested"
+    assert "very-secret-token" not in json.dumps(notification) + gate.harness.printed() + gate.harness.log()
 
 
 def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
-    (key,) = [key for key in gate.world.stored() if key.startswith("plans/")]
-    stored = gate.world.report(key)
+    (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
+    stored = gate.harness.report(key)
     stored["plan"]["resources"][0]["physicalId"] = "https://elsewhere"
-    gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(stored))
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(stored))
     with pytest.raises(PlanMismatch, match="does not match its id"):
         gate.request_approval(plan)
 
@@ -170,7 +170,7 @@ def test_execution_requires_approval(gate: Any, decided: bool) -> None:
 def test_failure_before_planning_is_published(gate: Any) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
-    (notification,) = gate.world.alerts()
+    (notification,) = gate.harness.alerts()
     assert notification["Subject"] == "[revert] Shop us-east-1: the revert failed"
     assert json.loads(notification["Message"])["error"] == "StateNotFound: There is no state."
 
@@ -180,21 +180,21 @@ def test_failure_before_planning_is_published(gate: Any) -> None:
 )
 def test_failure_from_invalid_input_is_published(gate: Any, start: dict[str, Any]) -> None:
     gate.fail(start, {"Error": "UsageError", "Cause": "no request"})
-    (notification,) = gate.world.alerts()
+    (notification,) = gate.harness.alerts()
     assert json.loads(notification["Message"])["error"] == "UsageError: no request"
 
 
 def test_ignored_drift_is_not_reverted(gate: Any) -> None:
     rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
-    gate.world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+    gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     gate.record(DelaySeconds=0)
     gate.drift("Orders")
     attributes = {"DelaySeconds": "9"}
-    gate.world.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes=attributes)
+    gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes=attributes)
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"reverted": 1}}
     assert gate.verify(plan) == {"inSync": 1}
-    live = gate.world.sqs.get_queue_attributes(QueueUrl=gate.queues["Orders"], AttributeNames=["All"])
+    live = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues["Orders"], AttributeNames=["All"])
     assert live["Attributes"]["DelaySeconds"] == "9"
     assert live["Attributes"]["VisibilityTimeout"] == "30"
 
@@ -210,7 +210,7 @@ def test_outcome_includes_verified_identities(gate: Any) -> None:
     gate.notify(plan)
     (outcome,) = gate.list_documents("outcomes")
     assert (outcome["requester"], outcome["approver"]) == (ann, bob)
-    (notification,) = gate.world.alerts()
+    (notification,) = gate.harness.alerts()
     assert json.loads(notification["Message"])["approver"] == bob
 
 
@@ -243,7 +243,7 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     gate.record(Tags=[{"Key": "login", "Value": reference}])
     for url in gate.queues.values():
-        gate.world.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
+        gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
     plan = gate.plan()
     gate.request_approval(plan)
     response = gate.decide(plan)
@@ -251,9 +251,11 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
     gate.verify(plan)
     gate.notify(plan)
     for url in gate.queues.values():
-        assert gate.world.sqs.list_queue_tags(QueueUrl=url)["Tags"] == {"login": SECRET}
-    payload = [json.dumps(gate.world.report(key)) for key in gate.world.stored()]
-    everything = "".join((*payload, json.dumps(gate.world.alerts()), gate.world.log(), gate.world.printed()))
+        assert gate.harness.sqs.list_queue_tags(QueueUrl=url)["Tags"] == {"login": SECRET}
+    payload = [json.dumps(gate.harness.report(key)) for key in gate.harness.stored()]
+    everything = "".join(
+        (*payload, json.dumps(gate.harness.alerts()), gate.harness.log(), gate.harness.printed())
+    )
     assert reference in everything
     assert not leaks(everything + json.dumps(response), SECRET)
 
@@ -269,7 +271,7 @@ def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(RevertibleStack, "create_plan", fails)
     with pytest.raises(DriftwardenError) as raised:
         gate.plan()
-    assert SECRET not in str(raised.value) + gate.world.log()
+    assert SECRET not in str(raised.value) + gate.harness.log()
     assert raised.value.__cause__ is None
     assert raised.value.__context__ is None
 
@@ -295,11 +297,11 @@ def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
     ]
     key = "findings/123456789012/us-east-1/Shop.json"
     body = FindingHistory(stack="Shop", region="us-east-1", findings=findings).to_json_bytes()
-    gate.world.s3.put_object(Bucket="reports", Key=key, Body=body)
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
-    states = [finding["state"] for finding in gate.world.report(key)["findings"]]
+    states = [finding["state"] for finding in gate.harness.report(key)["findings"]]
     assert states == ["reverted", "persisting", "persisting"]
 
 
@@ -310,4 +312,4 @@ def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
     gate.verify(plan)
     gate.calls.fail("GetObject", key="findings/")
     assert gate.notify(plan)["ending"] == "reverted"
-    assert len(gate.world.alerts()) == 1
+    assert len(gate.harness.alerts()) == 1

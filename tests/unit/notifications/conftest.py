@@ -18,6 +18,7 @@ from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
 from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 from driftwarden.secrets.redact import Redactor
 from tests.support.report_fixtures import (
+    destinations,
     document,
     drifted,
     fail_operation,
@@ -25,11 +26,11 @@ from tests.support.report_fixtures import (
     finding,
     redactor,
     timeline,
-    world,
 )
 from tests.unit.reports.timelines import START
 
 __all__ = [
+    "destinations",
     "document",
     "drifted",
     "fail_operation",
@@ -37,7 +38,6 @@ __all__ = [
     "finding",
     "redactor",
     "timeline",
-    "world",
 ]
 
 REGION = "us-east-1"
@@ -49,7 +49,7 @@ BUS = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/drift"
 class SinkHarness:
     """Publishes one scan per call, an hour apart by default."""
 
-    world: SimpleNamespace
+    destinations: SimpleNamespace
     document: Callable[..., Any]
     publisher: ReportPublisher
     dispatcher: SinkDispatcher
@@ -64,19 +64,19 @@ class SinkHarness:
         )
 
     def get_hub_findings(self) -> list[dict[str, Any]]:
-        items: list[dict[str, Any]] = self.world.clients.retrying_client("securityhub").get_findings()[
+        items: list[dict[str, Any]] = self.destinations.clients.retrying_client("securityhub").get_findings()[
             "Findings"
         ]
         return items
 
     def drain_queue(self, name: str) -> list[Any]:
-        url = self.world.sqs.get_queue_url(QueueName=name)["QueueUrl"]
+        url = self.destinations.sqs.get_queue_url(QueueName=name)["QueueUrl"]
         items = []
-        while messages := self.world.sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get(
+        while messages := self.destinations.sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get(
             "Messages"
         ):
             for message in messages:
-                self.world.sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+                self.destinations.sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
                 items.append(json.loads(message["Body"]))
         return items
 
@@ -85,10 +85,10 @@ class SinkHarness:
 
 
 @pytest.fixture
-def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> SinkHarness:
+def scan(destinations: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> SinkHarness:
     """Enable Security Hub, an event bus routed to the queue `events`, and a topic routed to `chat`."""
-    sqs, events = world.sqs, world.clients.retrying_client("events")
-    sns = world.clients.retrying_client("sns")
+    sqs, events = destinations.sqs, destinations.clients.retrying_client("events")
+    sns = destinations.clients.retrying_client("sns")
     arns = {}
     for name in ("events", "chat"):
         url = sqs.create_queue(QueueName=name)["QueueUrl"]
@@ -101,11 +101,13 @@ def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redacto
     chat = sns.create_topic(Name="chat")["TopicArn"]
     sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=arns["chat"])
     dispatcher = SinkDispatcher(
-        clients=world.clients,
-        topic_arn=world.topic,
+        clients=destinations.clients,
+        topic_arn=destinations.topic,
         redactor=redactor,
-        sinks=(SecurityHubSink(world.clients, REGION), EventBridgeSink(world.clients, BUS)),
+        sinks=(SecurityHubSink(destinations.clients, REGION), EventBridgeSink(destinations.clients, BUS)),
         chat_topic=chat,
     )
-    publisher = ReportPublisher(world.clients, world.bucket, world.topic, redactor)
-    return SinkHarness(world=world, document=document, publisher=publisher, dispatcher=dispatcher)
+    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
+    return SinkHarness(
+        destinations=destinations, document=document, publisher=publisher, dispatcher=dispatcher
+    )

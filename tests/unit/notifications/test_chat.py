@@ -68,7 +68,7 @@ def test_failed_scan_is_posted(scan: SinkHarness, failure_report: Callable[..., 
 
 
 def test_chat_failure_does_not_block_alert(scan: SinkHarness, fail_operation: Callable[..., Any]) -> None:
-    client = scan.world.clients.retrying_client("sns", "us-east-1")
+    client = scan.destinations.clients.retrying_client("sns", "us-east-1")
     fail_operation(
         client, "publish", "NotFound", when=lambda **arguments: arguments["TopicArn"].endswith(":chat")
     )

@@ -26,12 +26,12 @@ NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)
 
 
 @pytest.fixture
-def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    return ReportPublisher(world.clients, world.bucket, world.topic, redactor).publish
+def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
+    return ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor).publish
 
 
-def _receive_alerts(world: SimpleNamespace) -> list[dict[str, Any]]:
-    response = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
+def _receive_alerts(destinations: SimpleNamespace) -> list[dict[str, Any]]:
+    response = destinations.sqs.receive_message(QueueUrl=destinations.queue, MaxNumberOfMessages=10)
     return [json.loads(json.loads(message["Body"])["Message"]) for message in response.get("Messages", [])]
 
 
@@ -44,42 +44,42 @@ def _is_latest(**arguments: Any) -> bool:
 
 
 def test_drift_stores_reports_and_alerts_with_link(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     delivery = deliver(document(drifted))
     assert delivery.alerted is True
     assert not delivery.failed
-    (alert,) = _receive_alerts(world)
+    (alert,) = _receive_alerts(destinations)
     assert alert["report"]["uri"] == f"s3://reports/{delivery.location.key}"
-    latest = world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
+    latest = destinations.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
         "Body"
     ].read()
     report = json.loads(latest)
     assert report.pop("findingHistory")[0]["state"] == "new"
     assert report == json.loads(document(drifted).to_json_bytes())
-    page = world.s3.get_object(Bucket="reports", Key=build_html_key(delivery.location.key))
+    page = destinations.s3.get_object(Bucket="reports", Key=build_html_key(delivery.location.key))
     assert page["ContentType"] == "text/html; charset=utf-8"
     assert b"VersioningConfiguration.Status" in page["Body"].read()
 
 
 def test_a_clean_scan_leaves_reports_and_no_alert(
-    world: SimpleNamespace, document: Factory, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, deliver: Factory
 ) -> None:
     delivery = deliver(document())
     assert (delivery.alerted, delivery.failed, delivery.problems) == (None, False, ())
-    assert _receive_alerts(world) == []
-    stored = {content["Key"] for content in world.s3.list_objects_v2(Bucket="reports")["Contents"]}
+    assert _receive_alerts(destinations) == []
+    stored = {content["Key"] for content in destinations.s3.list_objects_v2(Bucket="reports")["Contents"]}
     assert delivery.location.key in stored
     assert build_html_key(delivery.location.key) not in stored
 
 
 def test_unchanged_drift_alerts_only_on_reminder(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     deliveries = [
         deliver(document(drifted, finished=FINISHED + timedelta(days=days))) for days in (0, 1, 2, 7, 8)
     ]
-    alerts = _receive_alerts(world)
+    alerts = _receive_alerts(destinations)
     assert [delivery.alerted for delivery in deliveries] == [True, None, None, True, None]
     assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
     assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new"), (True, "persisting")]
@@ -87,11 +87,11 @@ def test_unchanged_drift_alerts_only_on_reminder(
 
 
 def test_resolution_alerts_once(
-    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     for findings in ((drifted,), (finding(Outcome.CLEAN),), (finding(Outcome.CLEAN),)):
         deliver(document(*findings))
-    first, last = _receive_alerts(world)
+    first, last = _receive_alerts(destinations)
     assert (first["kind"], last["kind"], last["change"], last["exitStatus"]) == (
         "drift",
         "resolved",
@@ -102,10 +102,10 @@ def test_resolution_alerts_once(
 
 
 def test_concurrent_history_writes_are_merged(
-    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
-    real = world.bucket.client.put_object
+    real = destinations.bucket.client.put_object
     done: list[bool] = []
 
     def put(**arguments: Any) -> Any:
@@ -114,9 +114,9 @@ def test_concurrent_history_writes_are_merged(
             deliver(document(drifted, other))
         return real(**arguments)
 
-    world.bucket.client.put_object = put
+    destinations.bucket.client.put_object = put
     assert deliver(document(drifted, other)).problems == ()
-    history = history_store.load_history(world.bucket, document().stack_id).history
+    history = history_store.load_history(destinations.bucket, document().stack_id).history
     assert [(tracked.logical_id, tracked.count) for tracked in history.open_findings] == [
         ("Bucket", 2),
         ("Other", 2),
@@ -124,29 +124,31 @@ def test_concurrent_history_writes_are_merged(
 
 
 def test_malformed_history_makes_findings_new(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     deliver(document(drifted))
-    world.s3.put_object(Bucket="reports", Key="findings/111122223333/us-east-1/Shop.json", Body=b"{broken")
+    destinations.s3.put_object(
+        Bucket="reports", Key="findings/111122223333/us-east-1/Shop.json", Body=b"{broken"
+    )
     assert deliver(document(drifted)).alerted is True
     assert deliver(document(drifted)).alerted is None
 
 
 def test_different_drift_alerts_again(
-    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     other = finding(Outcome.DRIFTED, changes=(Change(path=("P",), aws="other"),))
     for item in (drifted, other, drifted):
         deliver(document(item))
-    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False, False, False]
+    assert [alert["repeat"] for alert in _receive_alerts(destinations)] == [False, False, False]
 
 
 def test_recurring_drift_alerts_again(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+    destinations: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     for findings in ((drifted,), (), (drifted,)):
         deliver(document(*findings))
-    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(destinations)] == [
         ("drift", False),
         ("resolved", False),
         ("drift", False),
@@ -154,30 +156,38 @@ def test_recurring_drift_alerts_again(
 
 
 def test_repeated_failure_is_deduplicated(
-    world: SimpleNamespace, failure_report: Factory, deliver: Factory
+    destinations: SimpleNamespace, failure_report: Factory, deliver: Factory
 ) -> None:
     deliver(failure_report(KeyError("request 1")))
     assert deliver(failure_report(KeyError("request 2"))).repeat
     deliver(failure_report(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
-    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(destinations)] == [
         ("failed", False),
         ("failed", True),
     ]
 
 
 def test_alert_is_sent_when_storage_fails(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+    destinations: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
 ) -> None:
-    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_report)
+    fail_operation(destinations.bucket.client, "put_object", "AccessDenied", when=_is_report)
     delivery = deliver(document(drifted))
     assert (delivery.location, delivery.alerted, delivery.failed) == (None, True, False)
-    assert "PutObject" in _receive_alerts(world)[0]["report"]["problem"]
+    assert "PutObject" in _receive_alerts(destinations)[0]["report"]["problem"]
 
 
 def test_report_is_stored_when_alert_fails(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+    destinations: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
 ) -> None:
-    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
+    fail_operation(destinations.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
     delivery = deliver(document(drifted))
     assert delivery.location is not None
     assert (delivery.alerted, delivery.failed) == (False, True)
@@ -185,51 +195,59 @@ def test_report_is_stored_when_alert_fails(
 
 
 def test_failed_alert_is_retried_as_new(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     drifted: Finding,
     deliver: Factory,
     fail_operation: Factory,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    client = world.clients.retrying_client("sns", "us-east-1")
+    client = destinations.clients.retrying_client("sns", "us-east-1")
     with monkeypatch.context() as patched:
         patched.setattr(client, "publish", client.publish)
         fail_operation(client, "publish", "InternalError", status=500)
         deliver(document(drifted))
     deliver(document(drifted))
-    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False]
+    assert [alert["repeat"] for alert in _receive_alerts(destinations)] == [False]
 
 
 def test_storage_failure_without_alert_fails_publish(
-    document: Factory, deliver: Factory, fail_operation: Factory, world: SimpleNamespace
+    document: Factory, deliver: Factory, fail_operation: Factory, destinations: SimpleNamespace
 ) -> None:
-    fail_operation(world.bucket.client, "put_object", "AccessDenied")
+    fail_operation(destinations.bucket.client, "put_object", "AccessDenied")
     assert deliver(document()).failed
 
 
 def test_storage_and_alert_errors_are_both_reported(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+    destinations: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
 ) -> None:
-    fail_operation(world.bucket.client, "put_object", "AccessDenied")
-    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
+    fail_operation(destinations.bucket.client, "put_object", "AccessDenied")
+    fail_operation(destinations.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
     delivery = deliver(document(drifted))
     assert delivery.failed
     assert [word in " ".join(delivery.problems) for word in ("PutObject", "Publish")] == [True, True]
 
 
 def test_latest_and_history_failures_do_not_block_alert(
-    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+    destinations: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
 ) -> None:
-    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_latest)
-    fail_operation(world.bucket.client, "get_object", "503", status=503)
+    fail_operation(destinations.bucket.client, "put_object", "AccessDenied", when=_is_latest)
+    fail_operation(destinations.bucket.client, "get_object", "503", status=503)
     delivery = deliver(document(drifted))
     assert delivery.location is not None
     assert (delivery.alerted, delivery.failed, len(delivery.problems)) == (True, False, 2)
 
 
 def test_errors_are_redacted_and_escaped(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     drifted: Finding,
     deliver: Factory,
@@ -237,9 +255,9 @@ def test_errors_are_redacted_and_escaped(
     redactor: Redactor,
 ) -> None:
     redactor.add("rotten-key-9f2")
-    fail_operation(world.bucket.client, "put_object", "Denied\n\x1b[31m rotten-key-9f2")
+    fail_operation(destinations.bucket.client, "put_object", "Denied\n\x1b[31m rotten-key-9f2")
     delivery = deliver(document(drifted))
-    (alert,) = _receive_alerts(world)
+    (alert,) = _receive_alerts(destinations)
     for text in (*delivery.problems, alert["report"]["problem"]):
         assert "***" in text
         assert "rotten" not in text
@@ -285,23 +303,33 @@ class TestAttribution:
         return make_lookup
 
     def test_alert_and_report_include_actor(
-        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
+        self,
+        destinations: SimpleNamespace,
+        document: Factory,
+        drifted: Finding,
+        deliver: Factory,
+        trail: Factory,
     ) -> None:
         delivery = deliver(document(drifted), trail())
-        (alert,) = _receive_alerts(world)
+        (alert,) = _receive_alerts(destinations)
         assert alert["severities"][0]["who"]["person"] == "ann"
         assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in format_alert_text(alert)
-        stored = world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
+        stored = destinations.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
         assert json.loads(stored)["findingHistory"][0]["who"]["event"] == "PutBucketVersioning"
 
     def test_late_event_updates_finding_without_alert(
-        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
+        self,
+        destinations: SimpleNamespace,
+        document: Factory,
+        drifted: Finding,
+        deliver: Factory,
+        trail: Factory,
     ) -> None:
         deliver(document(drifted), trail(person=""))
-        assert len(_receive_alerts(world)) == 1
+        assert len(_receive_alerts(destinations)) == 1
         later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
-        assert _receive_alerts(world) == []
-        stored = world.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
+        assert _receive_alerts(destinations) == []
+        stored = destinations.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
         assert json.loads(stored)["findingHistory"][0]["who"]["person"] == "ann"
 
     def test_attributed_finding_is_not_looked_up_again(
@@ -319,7 +347,7 @@ class TestAttribution:
 
     def test_actor_name_is_redacted(
         self,
-        world: SimpleNamespace,
+        destinations: SimpleNamespace,
         document: Factory,
         drifted: Finding,
         deliver: Factory,
@@ -328,7 +356,10 @@ class TestAttribution:
     ) -> None:
         redactor.add(SECRET)
         deliver(document(drifted), trail(person=f"ann {SECRET}"))
-        (alert,) = _receive_alerts(world)
+        (alert,) = _receive_alerts(destinations)
         assert alert["severities"][0]["who"]["person"] == "ann ***"
-        for row in world.s3.list_objects_v2(Bucket="reports")["Contents"]:
-            assert SECRET.encode() not in world.s3.get_object(Bucket="reports", Key=row["Key"])["Body"].read()
+        for row in destinations.s3.list_objects_v2(Bucket="reports")["Contents"]:
+            assert (
+                SECRET.encode()
+                not in destinations.s3.get_object(Bucket="reports", Key=row["Key"])["Body"].read()
+            )

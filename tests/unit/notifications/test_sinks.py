@@ -56,7 +56,9 @@ def test_finding_id_is_stable_across_lifecycle(scan: SinkHarness) -> None:
 def test_unchanged_findings_are_not_resent(scan: SinkHarness, fail_operation: Callable[..., Any]) -> None:
     scan(make_drifted())
     for service, operation in (("securityhub", "batch_import_findings"), ("events", "put_events")):
-        fail_operation(scan.world.clients.retrying_client(service, "us-east-1"), operation, "MustNotBeCalled")
+        fail_operation(
+            scan.destinations.clients.retrying_client(service, "us-east-1"), operation, "MustNotBeCalled"
+        )
     assert scan(make_drifted()).problems == ()
 
 
@@ -86,7 +88,7 @@ def test_updates_are_batched_and_capped_per_scan(scan: SinkHarness, monkeypatch:
     monkeypatch.setattr("driftwarden.notifications.sinks.base.MAX_UPDATES_PER_SCAN", 5)
     monkeypatch.setattr(SecurityHubSink, "batch_size", 2)
     many = [make_drifted(f"Queue{number}") for number in range(6)]
-    client = scan.world.clients.retrying_client("securityhub", "us-east-1")
+    client = scan.destinations.clients.retrying_client("securityhub", "us-east-1")
     real, sizes = client.batch_import_findings, []
 
     def counted(**arguments: Any) -> Any:
@@ -104,7 +106,7 @@ class TestDeliveryFailure:
     def test_alerts_once_without_blocking_other_outputs(
         self, scan: SinkHarness, fail_operation: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        client = scan.world.clients.retrying_client("securityhub", "us-east-1")
+        client = scan.destinations.clients.retrying_client("securityhub", "us-east-1")
         with monkeypatch.context() as patched:
             patched.setattr(client, "batch_import_findings", client.batch_import_findings)
             fail_operation(client, "batch_import_findings", "InvalidAccessException")
@@ -124,7 +126,7 @@ class TestDeliveryFailure:
     def test_alerts_again_weekly_and_after_recurrence(
         self, scan: SinkHarness, fail_operation: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        client = scan.world.clients.retrying_client("events", "us-east-1")
+        client = scan.destinations.clients.retrying_client("events", "us-east-1")
         with monkeypatch.context() as patched:
             patched.setattr(client, "put_events", client.put_events)
             fail_operation(client, "put_events", "ResourceNotFoundException")
@@ -140,7 +142,7 @@ class TestDeliveryFailure:
     def test_only_rejected_updates_are_retried(
         self, scan: SinkHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        client = scan.world.clients.retrying_client("securityhub", "us-east-1")
+        client = scan.destinations.clients.retrying_client("securityhub", "us-east-1")
         sent: list[list[str]] = []
 
         def refusing(**arguments: Any) -> Any:
@@ -159,7 +161,7 @@ class TestDeliveryFailure:
     ) -> None:
         redactor.add("rotten-key-9f2")
         fail_operation(
-            scan.world.clients.retrying_client("events", "us-east-1"), "put_events", "rotten-key-9f2"
+            scan.destinations.clients.retrying_client("events", "us-east-1"), "put_events", "rotten-key-9f2"
         )
         delivery = scan(make_drifted())
         assert "rotten" not in f"{delivery.problems} {scan.receive_alerts()}"
@@ -181,7 +183,7 @@ class TestEvents:
         self, scan: SinkHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         sizes: list[int] = []
-        client = scan.world.clients.retrying_client("events", "us-east-1")
+        client = scan.destinations.clients.retrying_client("events", "us-east-1")
         real = client.put_events
 
         def measured(**arguments: Any) -> Any:

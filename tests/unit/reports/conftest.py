@@ -1,6 +1,7 @@
 """Fixtures for report tests."""
 
 from tests.support.report_fixtures import (
+    destinations,
     document,
     drifted,
     fail_operation,
@@ -8,10 +9,10 @@ from tests.support.report_fixtures import (
     finding,
     redactor,
     timeline,
-    world,
 )
 
 __all__ = [
+    "destinations",
     "document",
     "drifted",
     "fail_operation",
@@ -19,5 +20,4 @@ __all__ = [
     "finding",
     "redactor",
     "timeline",
-    "world",
 ]

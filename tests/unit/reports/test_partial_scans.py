@@ -121,8 +121,8 @@ def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
 
 
 @pytest.fixture
-def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    return ReportPublisher(world.clients, world.bucket, world.topic, redactor).publish
+def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
+    return ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor).publish
 
 
 @pytest.fixture
@@ -135,13 +135,13 @@ def partial_report(document: Factory) -> Callable[..., ScanReport]:
     return make
 
 
-def _receive_envelopes(world: SimpleNamespace) -> list[dict[str, Any]]:
-    response = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
+def _receive_envelopes(destinations: SimpleNamespace) -> list[dict[str, Any]]:
+    response = destinations.sqs.receive_message(QueueUrl=destinations.queue, MaxNumberOfMessages=10)
     return [json.loads(message["Body"]) for message in response.get("Messages", [])]
 
 
 def test_partial_scan_does_not_replace_latest_report(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
     finding: Factory,
@@ -149,21 +149,25 @@ def test_partial_scan_does_not_replace_latest_report(
     deliver: Factory,
 ) -> None:
     deliver(document(finding(Outcome.CLEAN), finding(Outcome.CLEAN, "Other")))
-    latest = world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
+    latest = destinations.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
         "Body"
     ].read()
     delivery = deliver(partial_report(drifted))
     assert (
-        world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")["Body"].read()
+        destinations.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
+            "Body"
+        ].read()
         == latest
     )
-    report = json.loads(world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read())
+    report = json.loads(
+        destinations.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
+    )
     assert report["scannedResources"] == ["Bucket"]
     assert [tracked["logicalId"] for tracked in report["findingHistory"]] == ["Bucket"]
 
 
 def test_alert_lists_scope_and_other_open_findings(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
     finding: Factory,
@@ -173,7 +177,7 @@ def test_alert_lists_scope_and_other_open_findings(
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
     deliver(document(finding(Outcome.CLEAN), other))
     deliver(partial_report(drifted))
-    _, envelope = _receive_envelopes(world)
+    _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["change"], alert["scannedResources"], alert["unscannedFindingCount"]) == (
         "drift",
@@ -184,7 +188,7 @@ def test_alert_lists_scope_and_other_open_findings(
 
 
 def test_stack_stays_drifted_while_other_findings_are_open(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
     finding: Factory,
@@ -194,7 +198,7 @@ def test_stack_stays_drifted_while_other_findings_are_open(
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
     deliver(document(drifted, other))
     deliver(partial_report(finding(Outcome.CLEAN)))
-    _, envelope = _receive_envelopes(world)
+    _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("drift", "resolved", 1)
     assert envelope["MessageAttributes"]["kind"]["Value"] == "drift"
@@ -202,7 +206,7 @@ def test_stack_stays_drifted_while_other_findings_are_open(
 
 
 def test_closing_last_finding_resolves_stack(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
     finding: Factory,
@@ -211,14 +215,14 @@ def test_closing_last_finding_resolves_stack(
 ) -> None:
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     deliver(partial_report(finding(Outcome.CLEAN)))
-    _, envelope = _receive_envelopes(world)
+    _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["exitStatus"]) == ("resolved", 0)
     assert "The rest of the stack was not scanned" in alert["meaning"]
 
 
 def test_unchanged_partial_scan_sends_no_alert(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
     document: Factory,
     partial_report: Factory,
     finding: Factory,
@@ -228,5 +232,5 @@ def test_unchanged_partial_scan_sends_no_alert(
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
     assert (delivery.alerted, delivery.repeat, delivery.failed) == (None, False, False)
-    (tracked,) = history_store.load_history(world.bucket, document().stack_id).history.findings
+    (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).history.findings
     assert (tracked.state.value, tracked.count) == ("new", 1)

@@ -29,14 +29,14 @@ ALERT = Alert(
 )
 
 
-def _list_keys(world: SimpleNamespace) -> list[str]:
-    return [entry["Key"] for entry in world.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
+def _list_keys(destinations: SimpleNamespace) -> list[str]:
+    return [entry["Key"] for entry in destinations.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
 
 
-def test_report_key_layout(world: SimpleNamespace, document: Factory) -> None:
-    location = world.bucket.store(document())
+def test_report_key_layout(destinations: SimpleNamespace, document: Factory) -> None:
+    location = destinations.bucket.store(document())
     assert location.key == "reports/111122223333/us-east-1/Shop/2025/01/31/20250131T081630Z-scan-1.json"
-    stored = world.s3.get_object(Bucket="reports", Key=location.key)
+    stored = destinations.s3.get_object(Bucket="reports", Key=location.key)
     assert stored["Body"].read() == document().to_json_bytes()
     assert stored["ContentType"] == "application/json"
 
@@ -54,29 +54,29 @@ def test_report_key_layout(world: SimpleNamespace, document: Factory) -> None:
     ],
 )
 def test_stack_name_cannot_escape_prefix(
-    world: SimpleNamespace, document: Factory, name: str, segment: str
+    destinations: SimpleNamespace, document: Factory, name: str, segment: str
 ) -> None:
     scan_report = document(ref=StackRef(name, "us-east-1"))
-    world.bucket.store(scan_report)
-    world.bucket.store_latest(scan_report)
-    assert _list_keys(world) == [
+    destinations.bucket.store(scan_report)
+    destinations.bucket.store_latest(scan_report)
+    assert _list_keys(destinations) == [
         f"latest/111122223333/us-east-1/{segment}.json",
         f"reports/111122223333/us-east-1/{segment}/2025/01/31/20250131T081630Z-scan-1.json",
     ]
 
 
-def test_store_is_idempotent(world: SimpleNamespace, document: Factory) -> None:
-    assert world.bucket.store(document()) == world.bucket.store(document())
-    assert len(_list_keys(world)) == 1
+def test_store_is_idempotent(destinations: SimpleNamespace, document: Factory) -> None:
+    assert destinations.bucket.store(document()) == destinations.bucket.store(document())
+    assert len(_list_keys(destinations)) == 1
 
 
-def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, document: Factory) -> None:
+def test_every_request_sets_expected_bucket_owner(destinations: SimpleNamespace, document: Factory) -> None:
     owners: list[tuple[str, str | None]] = []
 
     def note(params: dict[str, Any], model: Any, **_: Any) -> None:
         owners.append((model.name, params.get("ExpectedBucketOwner")))
 
-    bucket = ReportBucket(world.clients, "reports", owner="123456789012")
+    bucket = ReportBucket(destinations.clients, "reports", owner="123456789012")
     bucket.client.meta.events.register("provide-client-params.s3.*", note)
     bucket.store(document())
     history_store.update_history(
@@ -96,14 +96,14 @@ def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, docume
     assert {owner for _, owner in owners} == {"123456789012"}
 
 
-def test_a_missing_bucket_is_named(world: SimpleNamespace, document: Factory) -> None:
+def test_a_missing_bucket_is_named(destinations: SimpleNamespace, document: Factory) -> None:
     with pytest.raises(PublishError, match=r"PutObject on s3://nowhere/reports/111122223333/.*NoSuchBucket"):
-        ReportBucket(world.clients, "nowhere").store(document())
+        ReportBucket(destinations.clients, "nowhere").store(document())
 
 
-def test_an_alert_arrives_with_its_attributes(world: SimpleNamespace) -> None:
-    publish_alert(world.clients, world.topic, ALERT)
-    (message,) = world.sqs.receive_message(QueueUrl=world.queue)["Messages"]
+def test_an_alert_arrives_with_its_attributes(destinations: SimpleNamespace) -> None:
+    publish_alert(destinations.clients, destinations.topic, ALERT)
+    (message,) = destinations.sqs.receive_message(QueueUrl=destinations.queue)["Messages"]
     envelope = json.loads(message["Body"])
     assert envelope["Subject"] == ALERT.subject
     assert envelope["Message"] == ALERT.json
@@ -112,45 +112,47 @@ def test_an_alert_arrives_with_its_attributes(world: SimpleNamespace) -> None:
 
 
 def test_alert_goes_to_owner_topic_or_default(
-    world: SimpleNamespace,
+    destinations: SimpleNamespace,
 ) -> None:
     topics = {owner: f"alerts-of-{name}" for owner, name in (("shop", "shop"), ("Größe", "Gr--e-aedc3f80"))}
-    sns = world.clients.single_attempt_client("sns")
+    sns = destinations.clients.single_attempt_client("sns")
     for name in topics.values():
         arn = sns.create_topic(Name=name)["TopicArn"]
-        world.sqs.create_queue(QueueName=name)
+        destinations.sqs.create_queue(QueueName=name)
         sns.subscribe(TopicArn=arn, Protocol="sqs", Endpoint=arn.replace(":sns:", ":sqs:"))
     for owner in (*topics, "nobody", ""):
         owner_alert = replace(ALERT, subject=owner or "unowned", attributes={"owner": owner} if owner else {})
-        publish_to_owner(world.clients, world.topic, owner_alert, owner_topic_prefix="alerts-of-")
+        publish_to_owner(
+            destinations.clients, destinations.topic, owner_alert, owner_topic_prefix="alerts-of-"
+        )
 
     def subjects(queue: str) -> list[str]:
-        messages = world.sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=10)["Messages"]
+        messages = destinations.sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=10)["Messages"]
         return [json.loads(message["Body"])["Subject"] for message in messages]
 
-    assert subjects(world.queue) == ["nobody", "unowned"]
+    assert subjects(destinations.queue) == ["nobody", "unowned"]
     assert {owner: subjects(name) for owner, name in topics.items()} == {topic: [topic] for topic in topics}
 
 
-def test_the_topic_is_called_in_its_own_region(world: SimpleNamespace) -> None:
+def test_the_topic_is_called_in_its_own_region(destinations: SimpleNamespace) -> None:
     with pytest.raises(PublishError, match="eu-west-1"):
-        publish_alert(world.clients, "arn:aws:sns:eu-west-1:123456789012:gone", ALERT)
+        publish_alert(destinations.clients, "arn:aws:sns:eu-west-1:123456789012:gone", ALERT)
 
 
 @pytest.mark.parametrize("arn", ["alerts", "arn:aws:sqs:us-east-1:123456789012:alerts", ""])
-def test_invalid_topic_arn_is_rejected(world: SimpleNamespace, arn: str) -> None:
+def test_invalid_topic_arn_is_rejected(destinations: SimpleNamespace, arn: str) -> None:
     with pytest.raises(ConfigurationError, match="ALERTS_TOPIC_ARN"):
-        publish_alert(world.clients, arn, ALERT)
+        publish_alert(destinations.clients, arn, ALERT)
 
 
 def test_an_unreachable_service_is_a_publish_error(
-    world: SimpleNamespace, document: Factory, monkeypatch: pytest.MonkeyPatch, drifted: Finding
+    destinations: SimpleNamespace, document: Factory, monkeypatch: pytest.MonkeyPatch, drifted: Finding
 ) -> None:
     from botocore.exceptions import EndpointConnectionError
 
     def unreachable(**_: Any) -> None:
         raise EndpointConnectionError(endpoint_url="https://s3")
 
-    monkeypatch.setattr(world.bucket.client, "put_object", unreachable)
+    monkeypatch.setattr(destinations.bucket.client, "put_object", unreachable)
     with pytest.raises(PublishError, match="EndpointConnectionError"):
-        world.bucket.store(document(drifted))
+        destinations.bucket.store(document(drifted))

@@ -128,8 +128,8 @@ class LockStateMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.world = CounterScenario()
-        self.locks = [self.world.lock() for _ in range(3)]
+        self.scenario = CounterScenario()
+        self.locks = [self.scenario.lock() for _ in range(3)]
         self.read: list[Any] = [None] * 3
 
     def _try_call(self, index: int, call: str) -> bool:
@@ -149,7 +149,7 @@ class LockStateMachine(RuleBasedStateMachine):
     @rule(index=index)
     def acquire(self, index: int) -> None:
         if not self._holds(index):
-            self.locks[index] = self.world.lock()
+            self.locks[index] = self.scenario.lock()
             if not self._try_call(index, "acquire"):
                 self.locks[index].release()
 
@@ -163,15 +163,15 @@ class LockStateMachine(RuleBasedStateMachine):
 
     @rule(index=index)
     def crash(self, index: int) -> None:
-        self.locks[index] = self.world.lock()
+        self.locks[index] = self.scenario.lock()
 
     @rule(seconds=st.sampled_from([1, 600, 1200, 1801]))
     def advance_clock(self, seconds: int) -> None:
-        self.world.now += seconds
+        self.scenario.now += seconds
 
     @rule(index=index)
     def read_state(self, index: int) -> None:
-        self.read[index] = self.world.bucket.get(STATE)
+        self.read[index] = self.scenario.bucket.get(STATE)
 
     @rule(index=index)
     def write_state(self, index: int) -> None:
@@ -179,19 +179,19 @@ class LockStateMachine(RuleBasedStateMachine):
         if stored and self._holds(index):
             updated = {"count": json.loads(stored.body)["count"] + 1}
             with suppress(StateConflict):
-                self.world.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
-                self.world.successful_writes += 1
+                self.scenario.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
+                self.scenario.successful_writes += 1
 
     @rule(index=index, call=st.sampled_from(["acquire", "renew", "release"]), after=st.booleans())
     def lose_request(self, index: int, call: str, after: bool) -> None:
         name = "after_request" if after else "before_request"
-        original = getattr(self.world.bucket, name)
-        setattr(self.world.bucket, name, raise_connection_lost)
+        original = getattr(self.scenario.bucket, name)
+        setattr(self.scenario.bucket, name, raise_connection_lost)
         try:
             if call != "acquire" or not self._holds(index):
                 self._try_call(index, call)
         finally:
-            setattr(self.world.bucket, name, original)
+            setattr(self.scenario.bucket, name, original)
 
     @invariant()
     def one_holder_at_the_most(self) -> None:
@@ -199,7 +199,7 @@ class LockStateMachine(RuleBasedStateMachine):
 
     @invariant()
     def no_write_is_lost(self) -> None:
-        assert self.world.count() == self.world.successful_writes
+        assert self.scenario.count() == self.scenario.successful_writes
 
 
 TestLocks = LockStateMachine.TestCase

@@ -52,10 +52,10 @@ def test_only_changed_state_is_downloaded_again() -> None:
     bucket = CountingBucket()
     for number in range(1000):
         bucket.put(f"S{number}/us-east-1")
-    assert len(list(bucket.check().of_type(RULE))) == len(bucket.downloads) == 1000
+    assert len(list(bucket.check().find_by_type(RULE))) == len(bucket.downloads) == 1000
     bucket.put("S1/us-east-1", POLICY)
     del bucket.objects["cdkd/S2/us-east-1/state.json"]
-    assert len(list(bucket.check().of_type(RULE))) == 998
+    assert len(list(bucket.check().find_by_type(RULE))) == 998
     assert bucket.downloads[1000:] == ["cdkd/S1/us-east-1/state.json"]
 
 
@@ -64,7 +64,7 @@ def test_other_regions_count_only_for_global_types() -> None:
     for folder in ("Shop/us-east-1", "Shop", "Legacy", "Far/eu-west-1"):
         bucket.put(folder)
     bucket.put("Shop/eu-west-1", POLICY)
-    assert [found.physical_id for found in bucket.check().of_type(RULE, POLICY)] == [
+    assert [found.physical_id for found in bucket.check().find_by_type(RULE, POLICY)] == [
         "Legacy",
         "Shop/eu-west-1",
     ]
@@ -95,6 +95,6 @@ def test_cache_holds_no_secret() -> None:
         observedProperties={"Description": "hidden"},
         attributes={"Output": "hidden"},
     )
-    (resource,) = bucket.check().of_type(RULE)
+    (resource,) = bucket.check().find_by_type(RULE)
     assert SECRET not in repr(resource)
     assert "hidden" not in repr(resource)

@@ -40,7 +40,7 @@ def group_by_stack(
 ) -> dict[StackRef, ComparisonContext]:
     """Return a context for each other stack that has resources of these types, with only those resources."""
     records: defaultdict[StackRef, dict[str, ResourceState]] = defaultdict(dict)
-    for resource in context.other_stacks.of_type(*type_names):
+    for resource in context.other_stacks.find_by_type(*type_names):
         records[resource.stack][resource.logical_id] = resource
     return {
         ref: replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
@@ -77,7 +77,7 @@ def find_foreign_attachments(
     names = list_parent_names(record)
     return [
         other
-        for other in other_stacks.of_type(*recorder.requested, *child_types)
+        for other in other_stacks.find_by_type(*recorder.requested, *child_types)
         if not names.isdisjoint(map(parse_resource_name, iter_strings(other.properties)))
     ]
 
@@ -88,7 +88,7 @@ class _TypeRecorder:
 
     requested: list[str] = field(default_factory=list)
 
-    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         self.requested.extend(type_names)
         return iter(())
 

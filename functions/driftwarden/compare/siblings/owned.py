@@ -83,7 +83,7 @@ def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bo
     policies = (name for name in context.by_type if name.startswith(service) and name.endswith("Policy"))
     return any(
         _mentions(value, record)
-        for other in context.of_type(*policies)
+        for other in context.find_by_type(*policies)
         if (other.resource_type, other.physical_id) != (record.resource_type, record.physical_id)
         for value in other.properties.values()
     )

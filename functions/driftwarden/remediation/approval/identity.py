@@ -94,7 +94,7 @@ class ApproverPolicy:
 
     def _identify_caller(self, execution: ExecutionInfo, clients: Clients) -> CallerIdentity:
         return parse_identity(
-            lookup_execution_caller(clients, execution.arn, execution.started_at), self.personal_identities
+            look_up_execution_caller(clients, execution.arn, execution.started_at), self.personal_identities
         )
 
     def check(self, requester: CallerIdentity, approvers: Sequence[CallerIdentity]) -> None:
@@ -144,7 +144,7 @@ class ApproverPolicy:
             )
 
 
-def lookup_execution_caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, Any]:
+def look_up_execution_caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, Any]:
     """Find the principal that started an execution, using cloudtrail:LookupEvents.
 
     Repeating StartExecution with the same name and input succeeds and logs another event (API reference,

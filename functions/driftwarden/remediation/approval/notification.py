@@ -88,7 +88,7 @@ def build_approval_notification(
     approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
 ) -> Alert:
     """Build the notification that requests approval of a plan. It never includes the task token."""
-    return _build_request_notification(approval, plan, links, "approvalWanted", "to approve")
+    return _build_request_notification(approval, plan, links, "approvalRequested", "to approve")
 
 
 def build_reminder_notification(

@@ -40,7 +40,7 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
     """
 
     def find_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
-        for target in stack.of_type("AWS::ApplicationAutoScaling::ScalableTarget"):
+        for target in stack.find_by_type("AWS::ApplicationAutoScaling::ScalableTarget"):
             parts = (*target.physical_id.split("|"), "", "")
             resource = target.properties.get("ResourceId", parts[0])
             if target.properties.get("ScalableDimension", parts[1]) == dimension and owns(

@@ -14,7 +14,7 @@ from driftwarden.resources.spec.types import Prop, ResourceType
 
 def _find_autoscaled_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Treat all instances as managed when an Auto Scaling group uses the load balancer."""
-    for group in stack.of_type("AWS::AutoScaling::AutoScalingGroup"):
+    for group in stack.find_by_type("AWS::AutoScaling::AutoScalingGroup"):
         if any(refers_to(name, record) for name in list_or_empty(group.properties.get("LoadBalancerNames"))):
             yield ALL_ELEMENTS
 

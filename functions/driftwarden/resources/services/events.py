@@ -251,7 +251,7 @@ def _resolve_attached_statements(value: ControlledValue) -> Any:
         return value.expected
     attached = {
         other.properties.get("StatementId")
-        for other in value.all_stacks.of_type("AWS::Events::EventBusPolicy")
+        for other in value.all_stacks.find_by_type("AWS::Events::EventBusPolicy")
         if refers_to(other.properties.get("EventBusName"), value.record, "Name")
     }
     if not _owns_policy(value.record):

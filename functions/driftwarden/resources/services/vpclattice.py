@@ -17,7 +17,7 @@ def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterat
         ("AWS::ECS::Service", "VpcLatticeConfigurations", "TargetGroupArn"),
         ("AWS::AutoScaling::AutoScalingGroup", "TrafficSources", "Identifier"),
     ):
-        for other in stack.of_type(type_name):
+        for other in stack.find_by_type(type_name):
             if any(
                 refers_to(get_path(item, field), record) for item in list_or_empty(other.properties.get(name))
             ):

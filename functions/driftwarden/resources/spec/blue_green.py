@@ -32,7 +32,7 @@ class TargetGroupPair:
 
 def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
     """Yield the pairs that the stack's ECS services and CodeDeploy deployment groups declare."""
-    for service in stack.of_type("AWS::ECS::Service"):
+    for service in stack.find_by_type("AWS::ECS::Service"):
         for balancer in list_or_empty(service.properties.get("LoadBalancers")):
             config = get_path(balancer, "AdvancedConfiguration")
             if isinstance(config, Mapping):
@@ -44,7 +44,7 @@ def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
                         if name in config
                     ],
                 )
-    for group in stack.of_type("AWS::CodeDeploy::DeploymentGroup"):
+    for group in stack.find_by_type("AWS::CodeDeploy::DeploymentGroup"):
         for pair in list_or_empty(get_path(group.properties, "LoadBalancerInfo.TargetGroupPairInfoList")):
             routes = (get_path(pair, f"{kind}TrafficRoute.ListenerArns") for kind in ("Prod", "Test"))
             yield TargetGroupPair(

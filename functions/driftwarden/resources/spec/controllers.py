@@ -133,7 +133,7 @@ def accept_attached(type_name: str, reference: str, field: str) -> Controller:
             and any(
                 refers_to(other.properties.get(reference), value.record)
                 and other.properties.get(field) == value.actual
-                for other in value.all_stacks.of_type(type_name)
+                for other in value.all_stacks.find_by_type(type_name)
             )
         )
     )

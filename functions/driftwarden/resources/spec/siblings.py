@@ -12,7 +12,7 @@ from driftwarden.core.model import ResourceState
 class SiblingLookup(Protocol):
     """Access to the resources of a stack."""
 
-    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Yield the resources of the given CloudFormation types."""
 
 
@@ -85,7 +85,7 @@ class ChainedLookup:
     def __init__(self, *lookups: SiblingLookup) -> None:
         self._lookups = lookups
 
-    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Iterate over the resources of the given types."""
         for lookup in self._lookups:
-            yield from lookup.of_type(*type_names)
+            yield from lookup.find_by_type(*type_names)

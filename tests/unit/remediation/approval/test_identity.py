@@ -11,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import IdentityUnknown, NotAllowed
-from driftwarden.remediation.approval.identity import ApproverPolicy, lookup_execution_caller, parse_identity
+from driftwarden.remediation.approval.identity import ApproverPolicy, look_up_execution_caller, parse_identity
 
 STS = "arn:aws:sts::111122223333:assumed-role"
 IAM = "arn:aws:iam::111122223333"
@@ -173,7 +173,7 @@ def test_caller_is_matched_by_execution_arn() -> None:
     trail: Any = FakeCloudTrail(
         denied, make_event(f"{EXECUTION}2", make_user("eve")), make_event(EXECUTION, make_user("ann"))
     )
-    assert lookup_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
+    assert look_up_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
     assert trail.request["StartTime"] < NOW < trail.request["EndTime"]
 
 
@@ -182,7 +182,7 @@ def test_repeated_start_does_not_change_caller() -> None:
     trail: Any = FakeCloudTrail(
         make_event(EXECUTION, make_user("eve")), make_event(EXECUTION, make_user("ann"))
     )
-    assert lookup_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
+    assert look_up_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_repeated_start_does_not_change_caller() -> None:
 )
 def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:
     with pytest.raises(IdentityUnknown):
-        lookup_execution_caller(trail, EXECUTION, NOW)
+        look_up_execution_caller(trail, EXECUTION, NOW)
 
 
 def test_identity_without_arn_raises() -> None:

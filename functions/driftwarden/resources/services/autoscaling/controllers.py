@@ -34,7 +34,7 @@ def _find_attached(record: ResourceState, stack: SiblingLookup, kind: str) -> li
     name = "AutoScalingGroupName"
     return [
         other
-        for other in stack.of_type(f"AWS::AutoScaling::{kind}")
+        for other in stack.find_by_type(f"AWS::AutoScaling::{kind}")
         if refers_to(other.properties.get(name), record, name)
     ]
 
@@ -43,7 +43,7 @@ def _has_capacity_provider(record: ResourceState, stack: SiblingLookup, feature:
     """Return whether an ECS capacity provider uses the group without disabling the feature at this path."""
     providers = (
         other.properties.get("AutoScalingGroupProvider")
-        for other in stack.of_type("AWS::ECS::CapacityProvider")
+        for other in stack.find_by_type("AWS::ECS::CapacityProvider")
     )
     return any(
         refers_to(get_path(provider, "AutoScalingGroupArn"), record, "AutoScalingGroupName")
@@ -59,7 +59,7 @@ def find_managed_hooks(record: ResourceState, stack: SiblingLookup) -> Iterator[
             yield MatchByField("LifecycleHookName", name.rpartition("|")[2])
     if _has_capacity_provider(record, stack, "ManagedDraining"):
         yield MatchByField("LifecycleHookName", _ECS_DRAINING_HOOK)
-    for group in stack.of_type("AWS::CodeDeploy::DeploymentGroup"):
+    for group in stack.find_by_type("AWS::CodeDeploy::DeploymentGroup"):
         names = list_or_empty(group.properties.get("AutoScalingGroups"))
         if any(refers_to(name, record, "AutoScalingGroupName") for name in names):
             yield lambda hook: str(get_path(hook, "LifecycleHookName")).startswith(_CODEDEPLOY_HOOK_PREFIX)

@@ -244,7 +244,7 @@ _USER_POOL_CHILDREN = (
 
 def _find_federation_attribute(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Cognito adds the `identities` attribute to a pool that has an identity provider."""
-    for provider in stack.of_type("AWS::Cognito::UserPoolIdentityProvider"):
+    for provider in stack.find_by_type("AWS::Cognito::UserPoolIdentityProvider"):
         if refers_to(provider.properties.get("UserPoolId"), record):
             yield MatchByField("Name", "identities")
 

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Yield the instances that the stack's EIPAssociations attach the address to."""
     names = {record.physical_id, *record.physical_id.split("|"), record.attributes.get("AllocationId")}
-    for other in stack.of_type("AWS::EC2::EIPAssociation"):
+    for other in stack.find_by_type("AWS::EC2::EIPAssociation"):
         if names & {other.properties.get("EIP"), other.properties.get("AllocationId")} - {None}:
             yield other.properties.get("InstanceId")
 

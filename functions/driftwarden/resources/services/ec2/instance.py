@@ -50,7 +50,7 @@ _UNMONITOR = Write(
 
 
 def _find_sibling_volumes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::EC2::VolumeAttachment"):
+    for other in stack.find_by_type("AWS::EC2::VolumeAttachment"):
         if other.properties.get("InstanceId") == record.physical_id:
             yield MatchByField("VolumeId", other.properties.get("VolumeId"))
 
@@ -58,13 +58,13 @@ def _find_sibling_volumes(record: ResourceState, stack: SiblingLookup) -> Iterat
 def _find_attached_devices(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     for volume in list_or_empty(record.properties.get("Volumes")):
         yield MatchByField("DeviceName", get_path(volume, "Device"))
-    for other in stack.of_type("AWS::EC2::VolumeAttachment"):
+    for other in stack.find_by_type("AWS::EC2::VolumeAttachment"):
         if other.properties.get("InstanceId") == record.physical_id:
             yield MatchByField("DeviceName", other.properties.get("Device"))
 
 
 def _find_attached_interfaces(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::EC2::NetworkInterfaceAttachment"):
+    for other in stack.find_by_type("AWS::EC2::NetworkInterfaceAttachment"):
         if other.properties.get("InstanceId") == record.physical_id:
             yield MatchByField("NetworkInterfaceId", other.properties.get("NetworkInterfaceId"))
 

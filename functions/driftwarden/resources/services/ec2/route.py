@@ -25,7 +25,7 @@ _DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "Des
 
 
 def _find_sibling_routes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::EC2::Route"):
+    for other in stack.find_by_type("AWS::EC2::Route"):
         if other.properties.get("RouteTableId") == record.physical_id:
             yield {key: value for key, value in other.properties.items() if key != "RouteTableId"}
 

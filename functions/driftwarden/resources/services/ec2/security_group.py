@@ -223,7 +223,7 @@ _RULES = CustomWrite(
 
 def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
     def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for other in stack.of_type(f"AWS::EC2::SecurityGroup{kind}"):
+        for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}"):
             if refers_to(
                 other.properties.get("GroupId"), record
             ) or record.physical_id == other.properties.get("GroupName"):

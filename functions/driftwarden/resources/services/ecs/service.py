@@ -83,7 +83,7 @@ _CLUSTER_TAGS = _build_tag_write("{clusterArn}")
 
 def _build_association_finder(field: str) -> OwnedElementsFinder:
     def find_elements(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for other in stack.of_type("AWS::ECS::ClusterCapacityProviderAssociations"):
+        for other in stack.find_by_type("AWS::ECS::ClusterCapacityProviderAssociations"):
             if refers_to(other.properties.get("Cluster"), record, "ClusterName"):
                 yield from list_or_empty(other.properties.get(field))
 

@@ -142,7 +142,7 @@ _ATTRIBUTES = build_attributes_write("ModifyListenerAttributes", "ListenerArn")
 
 
 def _find_sibling_certificates(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::ElasticLoadBalancingV2::ListenerCertificate"):
+    for other in stack.find_by_type("AWS::ElasticLoadBalancingV2::ListenerCertificate"):
         if other.properties.get("ListenerArn") == record.physical_id:
             yield from list_or_empty(other.properties.get("Certificates"))
 

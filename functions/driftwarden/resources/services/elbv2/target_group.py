@@ -97,7 +97,7 @@ def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterat
     """Treat all targets as managed when an ECS service or Auto Scaling group uses the group."""
     if any(pair.contains(record.physical_id) for pair in find_target_group_pairs(stack)):
         yield ALL_ELEMENTS
-    for other in stack.of_type(
+    for other in stack.find_by_type(
         "AWS::ECS::Service", "AWS::ECS::TaskSet", "AWS::AutoScaling::AutoScalingGroup"
     ):
         balancers = [

@@ -19,7 +19,7 @@ def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) ->
     """Yield the inline policies that other resources put on this principal."""
     kind = record.resource_type.rsplit("::", 1)[-1]
     principal_property = f"{kind}s"
-    for sibling in stack.of_type("AWS::IAM::Policy"):
+    for sibling in stack.find_by_type("AWS::IAM::Policy"):
         if any(
             refers_to(name, record, f"{kind}Name")
             for name in list_or_empty(sibling.properties.get(principal_property))
@@ -27,7 +27,7 @@ def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) ->
             yield MatchByField(
                 "PolicyName", sibling.properties.get("PolicyName", sibling.physical_id.split(":")[0])
             )
-    for sibling in stack.of_type(f"AWS::IAM::{kind}Policy"):
+    for sibling in stack.find_by_type(f"AWS::IAM::{kind}Policy"):
         if refers_to(sibling.properties.get(f"{kind}Name"), record, f"{kind}Name"):
             yield MatchByField("PolicyName", sibling.properties.get("PolicyName"))
 
@@ -35,7 +35,7 @@ def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) ->
 def find_sibling_managed_policies(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Yield the managed policies that other resources attach to this principal."""
     kind = record.resource_type.rsplit("::", 1)[-1]
-    for sibling in stack.of_type("AWS::IAM::ManagedPolicy"):
+    for sibling in stack.find_by_type("AWS::IAM::ManagedPolicy"):
         if any(
             refers_to(name, record, f"{kind}Name")
             for name in list_or_empty(sibling.properties.get(f"{kind}s"))
@@ -45,7 +45,7 @@ def find_sibling_managed_policies(record: ResourceState, stack: SiblingLookup) -
 
 def find_sibling_group_memberships(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Yield the groups that UserToGroupAddition resources add this user to."""
-    for sibling in stack.of_type("AWS::IAM::UserToGroupAddition"):
+    for sibling in stack.find_by_type("AWS::IAM::UserToGroupAddition"):
         if any(
             refers_to(name, record, "UserName") for name in list_or_empty(sibling.properties.get("Users"))
         ):
@@ -56,7 +56,7 @@ def build_attachment_finder(kind: str) -> OwnedElementsFinder:
     """Build a finder for the stack's principals of `kind` that list a policy in ManagedPolicyArns."""
 
     def owner(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for sibling in stack.of_type(f"AWS::IAM::{kind}"):
+        for sibling in stack.find_by_type(f"AWS::IAM::{kind}"):
             if record.physical_id in list_or_empty(sibling.properties.get("ManagedPolicyArns")):
                 yield sibling.physical_id
 

@@ -35,14 +35,14 @@ def _has_deployment_group(value: ControlledValue) -> bool:
     """A group does not name its alias, so the alias must depend on one, or there must be one per alias."""
     applications = [
         application
-        for application in value.stack.of_type("AWS::CodeDeploy::Application")
+        for application in value.stack.find_by_type("AWS::CodeDeploy::Application")
         if application.properties.get("ComputePlatform") == "Lambda"
     ]
     groups = {
         group.logical_id
-        for group in value.stack.of_type("AWS::CodeDeploy::DeploymentGroup")
+        for group in value.stack.find_by_type("AWS::CodeDeploy::DeploymentGroup")
         if str(group.properties.get("DeploymentConfigName")).startswith("CodeDeployDefault.Lambda")
         or any(refers_to(group.properties.get("ApplicationName"), a, "ApplicationName") for a in applications)
     }
-    aliases = {alias.logical_id for alias in (value.record, *value.stack.of_type("AWS::Lambda::Alias"))}
+    aliases = {alias.logical_id for alias in (value.record, *value.stack.find_by_type("AWS::Lambda::Alias"))}
     return len(groups) >= len(aliases) or not groups.isdisjoint(value.record.dependencies)

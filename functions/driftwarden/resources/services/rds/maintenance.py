@@ -79,7 +79,7 @@ def _is_inherited(name: str, value: ControlledValue) -> bool:
 
 
 def _get_cluster_setting(value: ControlledValue, name: str) -> Any:
-    for cluster in value.stack.of_type(value.record.resource_type.replace("DBInstance", "DBCluster")):
+    for cluster in value.stack.find_by_type(value.record.resource_type.replace("DBInstance", "DBCluster")):
         if _names_cluster(value.record.properties.get("DBClusterIdentifier"), cluster):
             return cluster.properties.get(name, ABSENT)
     return ABSENT
@@ -100,7 +100,7 @@ def is_cluster_upgrade(value: ControlledValue) -> bool:
     """Match an automatic upgrade. One member that opts out disables them for the cluster."""
     return is_automatic_upgrade(value) and not any(
         str(get_setting(member, "AutoMinorVersionUpgrade")).lower() == "false"
-        for member in value.stack.of_type(value.record.resource_type.replace("DBCluster", "DBInstance"))
+        for member in value.stack.find_by_type(value.record.resource_type.replace("DBCluster", "DBInstance"))
         if _names_cluster(member.properties.get("DBClusterIdentifier"), value.record)
     )
 
@@ -121,7 +121,9 @@ def is_storage_baseline(value: ControlledValue) -> bool:
 def _list_global_clusters(value: ControlledValue) -> list[str]:
     return [
         other.physical_id
-        for other in value.stack.of_type(value.record.resource_type.replace("DBCluster", "GlobalCluster"))
+        for other in value.stack.find_by_type(
+            value.record.resource_type.replace("DBCluster", "GlobalCluster")
+        )
         if _names_cluster(other.properties.get("SourceDBClusterIdentifier"), value.record)
     ]
 

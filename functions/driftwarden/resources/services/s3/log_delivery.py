@@ -63,5 +63,5 @@ def _receives_logs(value: ControlledValue) -> bool:
     bucket = value.record.properties.get("Bucket", value.record.physical_id)
     return any(
         bucket in re.findall(r"[\w.-]+", str(source.properties.get(_DESTINATIONS[source.resource_type])))
-        for source in value.all_stacks.of_type(*_DESTINATIONS)
+        for source in value.all_stacks.find_by_type(*_DESTINATIONS)
     )

@@ -79,7 +79,7 @@ _EVENT_BRIDGE_FLAG: Final = "EventBridgeConfiguration.EventBridgeEnabled"
 
 def _find_custom_resources(record: ResourceState, stack: SiblingLookup) -> Iterator[Properties]:
     """Yield the properties of the CDK custom resources that configure this bucket's notifications."""
-    for other in stack.of_type("Custom::S3BucketNotifications"):
+    for other in stack.find_by_type("Custom::S3BucketNotifications"):
         is_valid = isinstance(other.properties.get("NotificationConfiguration"), Mapping)
         if is_valid and refers_to(other.properties.get("BucketName"), record, "BucketName"):
             yield other.properties

@@ -139,10 +139,10 @@ _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{id}"})
 
 
 def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-    for other in stack.of_type("AWS::SNS::Subscription"):
+    for other in stack.find_by_type("AWS::SNS::Subscription"):
         if other.properties.get("TopicArn") == record.physical_id:
             yield {key: other.properties.get(key) for key in ("Protocol", "Endpoint")}
-    for channel in stack.of_type(
+    for channel in stack.find_by_type(
         "AWS::Chatbot::SlackChannelConfiguration", "AWS::Chatbot::MicrosoftTeamsChannelConfiguration"
     ):
         if record.physical_id in list_or_empty(channel.properties.get("SnsTopicArns")):
