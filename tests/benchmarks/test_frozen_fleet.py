@@ -14,7 +14,7 @@ import pytest
 
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import ACCOUNT, Emulator
-from tests.e2e.test_fleet import run_fleet
+from tests.e2e.fleet import run_fleet
 from tests.infra.conftest import synthesize
 from tests.infra.simulator import SimulatedRole
 from tests.infra.test_simulated_permissions import CONFIG

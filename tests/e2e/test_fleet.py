@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
@@ -16,13 +15,13 @@ import pytest
 
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS, apply_edits
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.emulator import Emulator
+from tests.e2e.fleet import run_fleet
 from tests.e2e.sample_stacks import SampleStacks
 
 pytestmark = pytest.mark.e2e
 
 DRIFTED: Final = {edit.stack for edit in EDITS}
-_TIMEOUT_SECONDS: Final = 300.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,18 +45,6 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
         deployment = deployed(emulator)
         apply_edits(emulator, samples)
         yield Scenario(emulator=emulator, samples=samples, deployment=deployment, run=run_fleet(emulator))
-
-
-def run_fleet(emulator: Emulator) -> dict[str, Any]:
-    """Start the fleet's state machine and return the finished execution."""
-    states = emulator.client("stepfunctions")
-    arn = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:Driftwarden-fleets-everything"
-    execution = states.start_execution(stateMachineArn=arn, input="{}")["executionArn"]
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while (found := states.describe_execution(executionArn=execution))["status"] == "RUNNING":
-        assert time.monotonic() < deadline, emulator.read_log()
-        time.sleep(1)
-    return dict(found)
 
 
 def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scenario: Scenario) -> None:

@@ -13,7 +13,7 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import REGION, Emulator
 from tests.e2e.gate import GateDriver, PendingRun
 from tests.e2e.sample_stacks import STATE_BUCKET
-from tests.handlers.test_snapshots import _zip_code
+from tests.handlers.shop_stack import zip_code
 from tests.support.commands import extract_commands, find_command, find_input
 
 pytestmark = pytest.mark.e2e
@@ -121,12 +121,12 @@ def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver
         "Handler": "index.handler",
         "Role": role["Role"]["Arn"],
     }
-    functions.create_function(**properties, Code={"ZipFile": _zip_code("1")})
+    functions.create_function(**properties, Code={"ZipFile": zip_code("1")})
     record(gate, "Archive", "AWS::Lambda::Function", "worker", **properties)
     run(gate, incomplete, "scan")
     assert extract_commands(receive_alert(gate, "Archive", "resolved")) == []
 
-    functions.update_function_code(FunctionName="worker", ZipFile=_zip_code("2"))
+    functions.update_function_code(FunctionName="worker", ZipFile=zip_code("2"))
     gate.deployment.scan("Archive")
     alert = receive_alert(gate, "Archive", "drift")
     assert [command[0] for command in extract_commands(alert)] == ["explain", "drift", "scan"]

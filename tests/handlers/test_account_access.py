@@ -10,7 +10,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import PublishError
-from tests.handlers.test_coordinate_fleet import build_state_key
+from tests.handlers.conftest import build_state_key
 
 ACCOUNT = "444455556666"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/driftwarden-reader"

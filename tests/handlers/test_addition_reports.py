@@ -10,13 +10,13 @@ import boto3
 import pytest
 
 from driftwarden.reports.formats import FORMATS
-from tests.handlers.test_deploys import drift
-from tests.handlers.test_partial_scans import SECRET, STATE_PREFIX, ShopStack, shop
+from tests.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, shop
+from tests.handlers.shop_stack import drift
 
 __all__ = ["shop"]
 
 
-def set_policy(stack: ShopStack, condition: str) -> None:
+def set_policy(stack: PartialScanStack, condition: str) -> None:
     statement = {
         "Effect": "Allow",
         "Principal": "*",
@@ -29,7 +29,7 @@ def set_policy(stack: ShopStack, condition: str) -> None:
 
 
 def test_addition_is_in_every_output_without_the_secret_of_another_resource(
-    harness: Any, shop: ShopStack, leaks: Callable[[str, str], bool]
+    harness: Any, shop: PartialScanStack, leaks: Callable[[str, str], bool]
 ) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
     harness.sqs.tag_queue(QueueUrl=shop.urls["Retry"], Tags={"note": SECRET})
@@ -58,7 +58,7 @@ def test_addition_is_in_every_output_without_the_secret_of_another_resource(
 
 @pytest.mark.parametrize("ending", ["declared", "resolved"])
 def test_alert_says_whether_another_stack_took_over_an_addition(
-    harness: Any, shop: ShopStack, ending: str
+    harness: Any, shop: PartialScanStack, ending: str
 ) -> None:
     set_policy(shop, "billing")
     shop.scan()

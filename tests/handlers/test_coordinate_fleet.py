@@ -18,6 +18,7 @@ from driftwarden.core.errors import DriftwardenError, PublishError, UsageError
 from driftwarden.fleet.inventory import DiscoveryFailure, InventoryChanges, StackInventory
 from driftwarden.notifications.alert.message import MAX_BYTES
 from driftwarden.secrets.redact import Redactor
+from tests.handlers.conftest import build_state_key
 
 ACCOUNTS = ("444455556666", "777788889999")
 OWN_READER_ARN = "arn:aws:iam::123456789012:role/driftwarden-own"
@@ -120,10 +121,6 @@ class FleetHarness:
         for number, line in enumerate(lines):
             self.harness.invoke(json.loads(line), request_id=f"run-{self._runs}-{number}")
         return self.run_step("summarize")
-
-
-def build_state_key(stack: str) -> str:
-    return f"cdkd/{stack}/us-east-1/state.json"
 
 
 @pytest.fixture

@@ -8,42 +8,22 @@ from typing import Any
 import boto3
 import pytest
 
-from tests.handlers.test_snapshots import CANARY, LONG_AGO, REFERENCE, ShopStack, get_changes, shop
-from tests.support.cli import CliResult, invoke_cli_without_capsys
+from tests.handlers.shop_stack import (
+    CANARY,
+    REFERENCE,
+    ShopStack,
+    deploy,
+    drift,
+    edit,
+    get_changes,
+    queue,
+    run,
+    shop,
+)
 
-__all__ = ["shop"]
+__all__ = ["queue", "shop"]
 
 ACCEPTANCES_KEY = "cdkd/_driftwarden/acceptances/Shop/us-east-1.json"
-
-
-def run(*arguments: str) -> CliResult:
-    return invoke_cli_without_capsys(*arguments, "--state-bucket", "state")
-
-
-def drift(*options: str) -> CliResult:
-    return run("drift", "Shop", *options)
-
-
-def deploy(stack: ShopStack, name: str = "Orders", **declared: Any) -> None:
-    """Update one resource's template and capture it again, as cdkd does."""
-    row = stack.rows[name]
-    row["properties"] |= declared
-    row["observedProperties"] = run("read", "Shop", name).reports
-    stack.write_state(LONG_AGO + stack.scans)
-
-
-def edit(stack: ShopStack, **attributes: Any) -> None:
-    values = {name: str(value) for name, value in attributes.items()}
-    boto3.client("sqs").set_queue_attributes(QueueUrl=stack.url, Attributes=values)
-
-
-@pytest.fixture
-def queue(shop: ShopStack) -> ShopStack:
-    """A scanned stack with one captured queue that declares `VisibilityTimeout: 30`."""
-    del shop.rows["Worker"]
-    deploy(shop, VisibilityTimeout=30)
-    shop.scan()
-    return shop
 
 
 def test_captured_drift_stays_open_and_only_strict_reverts_it(harness: Any, queue: ShopStack) -> None:

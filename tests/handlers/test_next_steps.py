@@ -11,8 +11,18 @@ import pytest
 from driftwarden.notifications.alert.message import AlertContext, build_alert
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import ReportView
-from tests.handlers.test_deploys import deploy, drift, edit, queue, run
-from tests.handlers.test_snapshots import CANARY, REFERENCE, ShopStack, get_changes, shop
+from tests.handlers.shop_stack import (
+    CANARY,
+    REFERENCE,
+    ShopStack,
+    deploy,
+    drift,
+    edit,
+    get_changes,
+    queue,
+    run,
+    shop,
+)
 from tests.support.cli import invoke_cli_without_capsys as invoke
 from tests.support.commands import extract_commands, find_command
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -17,80 +16,15 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from scan_stack.partial import MAX_POSTPONEMENTS
+from tests.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, make_write, shop
+
+__all__ = ["shop"]
 
 ACCOUNT = "123456789012"
-STATE_PREFIX = "cdkd/Shop/us-east-1"
-LATER = datetime(2100, 1, 1, tzinfo=UTC)
 FINDINGS = "findings/123456789012/us-east-1/Shop.json"
 LATEST = "latest/123456789012/us-east-1/Shop.json"
 INDEX_KEY = "names/123456789012/us-east-1/Shop.json"
 LEASE_KEY = "running/123456789012/us-east-1/Shop.json"
-SECRET = "correct-horse/battery+staple"
-
-
-class ShopStack:
-    """A deployed stack with two queues, plus the change event queue."""
-
-    def __init__(self, harness: Any) -> None:
-        self.harness = harness
-        harness.s3.create_bucket(Bucket="state")
-        self.changes = harness.sqs.create_queue(QueueName="changes")["QueueUrl"]
-        attributes = {"VisibilityTimeout": "30"}
-        self.urls = {
-            name: harness.sqs.create_queue(QueueName=name.lower(), Attributes=attributes)["QueueUrl"]
-            for name in ("Orders", "Retry")
-        }
-        self.write_state()
-        self.scans = 0
-
-    def write_state(self, **properties: Any) -> None:
-        rows = {
-            name: {
-                "physicalId": url,
-                "resourceType": "AWS::SQS::Queue",
-                "properties": {"QueueName": name.lower(), "VisibilityTimeout": 30, **properties},
-            }
-            for name, url in self.urls.items()
-        }
-        state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows, "outputs": {}}
-        self.harness.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=json.dumps(state))
-
-    def lock(self) -> None:
-        body = {"owner": "ann@laptop:1", "timestamp": 0, "expiresAt": (time.time() + 900) * 1000}
-        self.harness.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json", Body=json.dumps(body))
-
-    def unlock(self) -> None:
-        self.harness.s3.delete_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json")
-
-    def edit(self, name: str, seconds: int = 120) -> None:
-        attributes = {"VisibilityTimeout": str(seconds)}
-        self.harness.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
-
-    def scan(self, *writes: Any, **more: Any) -> dict[str, Any]:
-        """Scan the given resources (logical ids or write entries), or the full stack if none are given."""
-        self.scans += 1
-        entries = [entry if isinstance(entry, dict) else make_write(entry) for entry in writes]
-        event = {"stack": "Shop", "region": "us-east-1", **({"touched": entries} if entries else {}), **more}
-        response: dict[str, Any] = self.harness.invoke(event, request_id=f"request-{self.scans}")
-        return response
-
-    def list_postponed(self) -> list[dict[str, Any]]:
-        """Return one placeholder per delayed message in the change event queue."""
-        response = self.harness.sqs.get_queue_attributes(
-            QueueUrl=self.changes, AttributeNames=["ApproximateNumberOfMessagesDelayed"]
-        )
-        return [{}] * int(response["Attributes"]["ApproximateNumberOfMessagesDelayed"])
-
-
-def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> dict[str, Any]:
-    return {"logicalId": name, "at": at.isoformat(), "deployer": deployer}
-
-
-@pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
-    monkeypatch.setenv("STATE_BUCKET", "state")
-    monkeypatch.setenv("CHANGES_QUEUE", "changes")
-    return ShopStack(harness)
 
 
 @pytest.fixture
@@ -107,7 +41,7 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, Any]]:
     return recorded
 
 
-def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, Any]]) -> None:
+def test_reads_only_modified_resources(shop: PartialScanStack, calls: list[tuple[str, Any]]) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     calls.clear()
@@ -121,7 +55,7 @@ def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, A
     assert payload["scannedResources"] == ["Orders"]
 
 
-def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -> None:
+def test_partial_report_is_marked_and_does_not_replace_latest(shop: PartialScanStack) -> None:
     shop.scan()
     latest = shop.harness.body(LATEST)
     shop.edit("Orders")
@@ -131,7 +65,7 @@ def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -
     assert shop.harness.body(LATEST) == latest
 
 
-def test_next_full_scan_alerts_only_on_other_findings(shop: ShopStack) -> None:
+def test_next_full_scan_alerts_only_on_other_findings(shop: PartialScanStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan("Orders")
@@ -143,7 +77,7 @@ def test_next_full_scan_alerts_only_on_other_findings(shop: ShopStack) -> None:
     assert shop.harness.alerts() == []
 
 
-def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
+def test_resolves_only_findings_in_scope(shop: PartialScanStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan()
@@ -159,7 +93,7 @@ def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
     assert states == {"Orders": "resolved", "Retry": "new"}
 
 
-def test_emits_no_stack_metrics(shop: ShopStack) -> None:
+def test_emits_no_stack_metrics(shop: PartialScanStack) -> None:
     shop.scan("Orders")
     assert shop.harness.metrics() == []
     shop.scan()
@@ -167,7 +101,7 @@ def test_emits_no_stack_metrics(shop: ShopStack) -> None:
 
 
 class TestDuringADeploy:
-    def test_partial_scan_is_postponed(self, shop: ShopStack) -> None:
+    def test_partial_scan_is_postponed(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         shop.lock()
         response = shop.scan("Orders")
@@ -178,7 +112,7 @@ class TestDuringADeploy:
         assert shop.scan("Orders", postponed=1)["exitStatus"] == 1
 
     def test_full_scan_queues_rescan_of_deferred_findings(
-        self, shop: ShopStack, calls: list[tuple[str, Any]]
+        self, shop: PartialScanStack, calls: list[tuple[str, Any]]
     ) -> None:
         shop.scan()
         shop.edit("Orders")
@@ -193,7 +127,7 @@ class TestDuringADeploy:
         assert json.loads(alert["Message"])["change"] == "new"
 
     def test_postponed_if_deploy_starts_mid_scan(
-        self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+        self, shop: PartialScanStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         statuses = iter(["", "the stack is locked"])
         monkeypatch.setattr(
@@ -203,19 +137,19 @@ class TestDuringADeploy:
         assert shop.scan("Orders")["postponed"] == 1
         assert shop.harness.alerts() == []
 
-    def test_postponements_end_before_lambda_detects_a_loop(self, shop: ShopStack) -> None:
+    def test_postponements_end_before_lambda_detects_a_loop(self, shop: PartialScanStack) -> None:
         shop.lock()
         attempts = 16 // 2  # Each attempt invokes the event function and the scanner.
         assert any("exitStatus" in shop.scan("Orders", postponed=count) for count in range(attempts - 1))
 
-    def test_postponements_are_limited(self, shop: ShopStack) -> None:
+    def test_postponements_are_limited(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         shop.lock()
         response = shop.scan("Orders", postponed=MAX_POSTPONEMENTS)
         assert response["exitStatus"] == 1
         assert shop.list_postponed() == []
 
-    def test_missing_queue_raises(self, shop: ShopStack) -> None:
+    def test_missing_queue_raises(self, shop: PartialScanStack) -> None:
         shop.lock()
         shop.harness.sqs.delete_queue(QueueUrl=shop.changes)
         with pytest.raises(DriftwardenError, match="waits for the next schedule"):
@@ -223,19 +157,19 @@ class TestDuringADeploy:
 
 
 class TestDeploymentWrites:
-    def test_deployer_write_before_state_is_ignored(self, shop: ShopStack) -> None:
+    def test_deployer_write_before_state_is_ignored(self, shop: PartialScanStack) -> None:
         before = datetime.now(UTC) - timedelta(minutes=3)
         shop.edit("Orders")
         response = shop.scan(make_write("Orders", before, deployer=True))
         assert "made by the last deployment" in response["skipped"]
         assert shop.list_postponed() == []
 
-    def test_deployer_write_after_state_is_scanned(self, shop: ShopStack) -> None:
+    def test_deployer_write_after_state_is_scanned(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         after = datetime.now(UTC) + timedelta(minutes=3)
         assert shop.scan(make_write("Orders", after, deployer=True))["exitStatus"] == 1
 
-    def test_write_by_other_principal_is_scanned(self, shop: ShopStack) -> None:
+    def test_write_by_other_principal_is_scanned(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         before = datetime.now(UTC) - timedelta(minutes=3)
         assert (
@@ -244,14 +178,14 @@ class TestDeploymentWrites:
         )
 
 
-def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
+def test_unknown_logical_ids_are_skipped(shop: PartialScanStack) -> None:
     assert "skipped" in shop.scan("Nobody")
     response = shop.scan("Nobody", "Orders")
     assert shop.harness.report(response["report"])["scannedResources"] == ["Orders"]
 
 
 class TestConcurrentScans:
-    def test_held_lease_postpones_partial_scan(self, shop: ShopStack) -> None:
+    def test_held_lease_postpones_partial_scan(self, shop: PartialScanStack) -> None:
         lease = {
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
@@ -263,7 +197,7 @@ class TestConcurrentScans:
         assert "skipped" in response
         assert "postponed" not in response
 
-    def test_full_scan_preempts_partial_scan(self, shop: ShopStack) -> None:
+    def test_full_scan_preempts_partial_scan(self, shop: PartialScanStack) -> None:
         lease = {
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
@@ -275,7 +209,7 @@ class TestConcurrentScans:
 
 
 class TestResourceIndex:
-    def test_saved_by_full_scan(self, shop: ShopStack) -> None:
+    def test_saved_by_full_scan(self, shop: PartialScanStack) -> None:
         shop.scan()
         index = ResourceIndex.model_validate_json(shop.harness.body(INDEX_KEY))
         assert (index.account, index.scanner) == (
@@ -284,7 +218,9 @@ class TestResourceIndex:
         )
         assert [entry.logical_id for entry in index.resources] == ["Orders", "Retry"]
 
-    def test_not_saved_without_change_events(self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_not_saved_without_change_events(
+        self, shop: PartialScanStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.delenv("CHANGES_QUEUE")
         shop.scan()
         assert INDEX_KEY not in shop.harness.stored()
@@ -292,14 +228,14 @@ class TestResourceIndex:
         assert "change events are disabled" in shop.scan("Orders")["skipped"]
 
     def test_write_failure_does_not_fail_scan(
-        self, shop: ShopStack, deny_writes: Callable[..., None]
+        self, shop: PartialScanStack, deny_writes: Callable[..., None]
     ) -> None:
         deny_writes(prefix="names/")
         assert shop.scan()["exitStatus"] == 0
         assert "names/123456789012/us-east-1/Shop" in shop.harness.log()
 
 
-def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
+def test_failure_alerts_and_keeps_other_findings(shop: PartialScanStack) -> None:
     shop.edit("Retry")
     shop.scan()
     shop.harness.alerts()
@@ -315,12 +251,12 @@ def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
 @pytest.mark.parametrize(
     "writes", ["Orders", [3], [{"logicalId": "Orders"}], [{"logicalId": "Orders", "at": "x"}]]
 )
-def test_malformed_writes_are_rejected(shop: ShopStack, writes: Any) -> None:
+def test_malformed_writes_are_rejected(shop: PartialScanStack, writes: Any) -> None:
     with pytest.raises(DriftwardenError, match="not a scan request"):
         shop.harness.invoke({"stack": "Shop", "region": "us-east-1", "touched": writes})
 
 
-def test_partial_scan_does_not_create_snapshot(shop: ShopStack) -> None:
+def test_partial_scan_does_not_create_snapshot(shop: PartialScanStack) -> None:
     shop.scan("Orders")
     assert "memory/123456789012/us-east-1/Shop.json" not in shop.harness.stored()
     shop.scan()
@@ -328,7 +264,7 @@ def test_partial_scan_does_not_create_snapshot(shop: ShopStack) -> None:
     assert set(snapshot.resources) == {"Orders", "Retry"}
 
 
-def test_partial_scan_leaks_no_secret(shop: ShopStack) -> None:
+def test_partial_scan_leaks_no_secret(shop: PartialScanStack) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     shop.write_state(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])

@@ -2,41 +2,18 @@
 
 from __future__ import annotations
 
-import io
 import json
 from collections.abc import Callable
-from threading import RLock
 from typing import Any
 
 import pytest
-from botocore.client import BaseClient
 
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.attribution.events import Attribution, WriteEvent
 from driftwarden.scan.attribution.lookup import LookupResult
+from tests.handlers.conftest import route_invokes_to_handler
 
 COUNT = 23
-
-
-def route_invokes_to_handler(
-    harness: Any, monkeypatch: pytest.MonkeyPatch, fails: Callable[[dict[str, Any]], bool] = lambda _: False
-) -> None:
-    """Route lambda:Invoke to the handler, returning a function error for shards that match `fails`."""
-    real = BaseClient._make_api_call
-    lock = RLock()
-    """moto closes an object that is replaced while another thread still works on it."""
-
-    def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
-        if operation != "Invoke":
-            with lock:
-                return real(client, operation, parameters)
-        event = json.loads(parameters["Payload"])
-        if fails(event["shard"]):
-            return {"FunctionError": "Unhandled", "Payload": io.BytesIO(b'{"errorType": "TimeoutError"}')}
-        response = harness.invoke(event, request_id=f"part-{event['shard']['number']}")
-        return {"Payload": io.BytesIO(json.dumps(response).encode())}
-
-    monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
 
 class ShardedStack:

@@ -2,130 +2,34 @@
 
 from __future__ import annotations
 
-import io
 import json
 import time
-import zipfile
 from collections.abc import Callable
 from typing import Any
 
 import boto3
 import pytest
-from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from moto.rds.models import rds_backends
 
 from driftwarden.core.model import ReadFailure
 from driftwarden.scan.snapshots.document import StackSnapshot
-from tests.handlers.test_shards import route_invokes_to_handler
-
-SNAPSHOT_KEY = "memory/123456789012/us-east-1/Shop.json"
-STATE_KEY = "cdkd/Shop/us-east-1/state.json"
-ACCOUNT = "123456789012"
-LONG_AGO = 1_738_310_000_000
-CANARY = "correct-horse/battery+staple"
-REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
-TYPE = "AWS::Lambda::Function"
-NOT_EMULATED = (
-    "GetFunctionRecursionConfig",
-    "GetRuntimeManagementConfig",
-    "GetFunctionCodeSigningConfig",
-    "ListFunctionUrlConfigs",
+from tests.handlers.conftest import route_invokes_to_handler
+from tests.handlers.shop_stack import (
+    CANARY,
+    LONG_AGO,
+    REFERENCE,
+    SNAPSHOT_KEY,
+    STATE_KEY,
+    TYPE,
+    ShopStack,
+    get_changes,
+    shop,
 )
 
+__all__ = ["shop"]
 
-def _zip_code(text: str) -> bytes:
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w") as archive:
-        archive.writestr(zipfile.ZipInfo("index.py"), text)
-    return buffer.getvalue()
-
-
-class ShopStack:
-    """A stack with a function and a queue whose template declares few properties."""
-
-    def __init__(self, harness: Any) -> None:
-        self._harness = harness
-        harness.s3.create_bucket(Bucket="state")
-        self.functions: Any = boto3.client("lambda")
-        role = boto3.client("iam").create_role(RoleName="worker", AssumeRolePolicyDocument="{}")["Role"][
-            "Arn"
-        ]
-        self.functions.create_function(
-            FunctionName="worker",
-            Runtime="python3.12",
-            Handler="index.handler",
-            Role=role,
-            Code={"ZipFile": _zip_code("1")},
-        )
-        self.url = harness.sqs.create_queue(QueueName="orders")["QueueUrl"]
-        self.rows: dict[str, Any] = {
-            "Worker": {
-                "physicalId": "worker",
-                "resourceType": TYPE,
-                "properties": {"FunctionName": "worker", "Runtime": "python3.12", "Role": role},
-            },
-            "Orders": {
-                "physicalId": self.url,
-                "resourceType": "AWS::SQS::Queue",
-                "properties": {"QueueName": "orders"},
-            },
-        }
-        self.scans = 0
-
-    def write_state(self, when: int = LONG_AGO) -> None:
-        state = {
-            "version": 8,
-            "stackName": "Shop",
-            "region": "us-east-1",
-            "resources": self.rows,
-            "outputs": {},
-            "lastModified": when,
-        }
-        self._harness.s3.put_object(Bucket="state", Key=STATE_KEY, Body=json.dumps(state))
-
-    def edit_code(self, text: str) -> None:
-        self.functions.update_function_code(FunctionName="worker", ZipFile=_zip_code(text))
-
-    def scan(self, **event: Any) -> dict[str, Any]:
-        """Run a scan and return its report."""
-        self.scans += 1
-        response = self._harness.invoke(
-            {"stack": "Shop", "region": "us-east-1", **event}, request_id=f"request-{self.scans}"
-        )
-        document: dict[str, Any] = self._harness.report(response["report"])
-        return document
-
-    def load_snapshot(self) -> dict[str, Any]:
-        document: dict[str, Any] = self._harness.report(SNAPSHOT_KEY)
-        return document
-
-
-@pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
-    monkeypatch.setenv("STATE_BUCKET", "state")
-    call = BaseClient._make_api_call
-
-    def fake_call(client: Any, operation: str, parameters: Any) -> Any:
-        if operation in NOT_EMULATED:
-            raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, operation)
-        return call(client, operation, parameters)
-
-    monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
-    # A freshly written state would otherwise count as a deployment in progress.
-    monkeypatch.setattr("driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "")
-    stack = ShopStack(harness)
-    stack.write_state()
-    return stack
-
-
-def get_changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
-    return {
-        f"{entry['logicalId']}.{change['path']}": (change.get("stateValue"), change.get("awsValue"))
-        for group in ("drifted", "appeared")
-        for entry in report["report"].get(group, [])
-        for change in entry["changes"]
-    }
+ACCOUNT = "123456789012"
 
 
 def get_finding_states(report: dict[str, Any]) -> dict[str, str]:

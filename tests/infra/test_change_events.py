@@ -13,8 +13,7 @@ from driftwarden.core.errors import ConfigurationError
 from infra.config.models import WatchedStack, load_config
 from infra.scanner.change_events import MAX_SOURCES_PER_RULE, build_detail_pattern, list_event_sources
 from tests.infra.conftest import SynthesizedApp, synthesize
-from tests.infra.test_permissions import collect_actions, find_statement
-from tests.infra.test_template import find_by_prefix
+from tests.infra.templates import collect_actions, find_by_prefix, find_statement
 
 ConfigWriter = Callable[[str], Path]
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\nresource_types = ["AWS::SQS::Queue"]\n'

@@ -12,7 +12,7 @@ import pytest
 
 from tests.infra.conftest import EXAMPLE, SynthesizedApp, synthesize
 from tests.infra.sizes import build_config
-from tests.infra.test_permissions import to_list
+from tests.infra.templates import to_list
 
 
 def test_cdk_nag_finds_nothing(example: SynthesizedApp) -> None:

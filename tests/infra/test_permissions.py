@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 import json
-import re
-from collections.abc import Callable, Iterable
-from functools import cache
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
-from policy_sentry.querying.actions import get_action_data
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.remediation.permissions import (
-    list_default_types,
-    list_handler_read_actions,
-    list_read_actions,
-)
-from driftwarden.resources.schema.store import list_known_types
 from infra.config.grants import ReadGrants
 from infra.iam.reads import allow_configured_reads
 from tests.infra.conftest import SynthesizedApp, synthesize
+from tests.infra.templates import (
+    UNLISTED_ACTIONS,
+    collect_actions,
+    find_statement,
+    get_access_level,
+    is_handler_read,
+    to_list,
+)
 
 STACKS = ("Shop", "Billing", "Partner")
 OWN_PREFIXES = ("Scan", "Reports", "Alerts", "Failures", "Encryption", ":Driftwarden-")
@@ -34,47 +32,8 @@ EXEMPT_WRITES = {
     "xray:PutTraceSegments",
 }
 """Actions that AWS classifies as writes, and that are tested or justified separately."""
-UNLISTED_ACTIONS = {
-    "lambda:GetMicrovmImage",
-    "s3express:GetInventoryConfiguration",
-    "s3express:GetMetricsConfiguration",
-    "s3files:ListMountTargets",
-}
 """Actions that policy-sentry's list does not have yet."""
 SECRET_READS = {"secretsmanager:GetSecretValue", "kms:Decrypt"}
-
-
-def to_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
-
-
-def collect_actions(statements: Iterable[dict[str, Any]]) -> set[str]:
-    return {action for statement in statements for action in to_list(statement["Action"])}
-
-
-def find_statement(statements: Iterable[dict[str, Any]], sid: str) -> dict[str, Any]:
-    (statement,) = (s for s in statements if s.get("Sid") == sid)
-    return statement
-
-
-@cache
-def list_handler_only_actions() -> set[str]:
-    """Return the handlers' reads, which the schema generator checks against a newer list than ours."""
-    actions = {action for name in list_known_types() for action in list_handler_read_actions(name)}
-    return actions - {*list_read_actions(list_default_types())}
-
-
-def is_handler_read(action: str) -> bool:
-    return bool(re.fullmatch(r"[\w-]+:(Describe|List)\w*\*", action)) or action in list_handler_only_actions()
-
-
-@cache
-def get_access_level(action: str) -> str:
-    """`Read`, `List`, `Write`, `Tagging` or `Permissions management`, as AWS documents it."""
-    service, name = action.split(":")
-    if action in UNLISTED_ACTIONS or is_handler_read(action):
-        return "Read"
-    return str(get_action_data(service, name)[service][0]["access_level"])
 
 
 @pytest.mark.parametrize("stack", STACKS)

@@ -13,14 +13,9 @@ from infra.config.models import load_config
 from infra.scanner.monitoring import compute_evaluation_periods
 from infra.scanner.schedule import compute_scan_interval
 from tests.infra.conftest import SynthesizedApp, synthesize
+from tests.infra.templates import find_by_prefix
 
 STACKS = ("Shop", "Billing", "Partner")
-
-
-def find_by_prefix(resources: dict[str, dict[str, Any]], prefix: str) -> dict[str, Any]:
-    """Return the single resource whose logical id starts with `prefix`."""
-    (properties,) = (value for key, value in resources.items() if key.startswith(prefix))
-    return properties
 
 
 @pytest.mark.parametrize("stack", STACKS)

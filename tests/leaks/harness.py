@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 import json
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from types import SimpleNamespace
 from typing import Any
@@ -22,6 +23,7 @@ import record_decision.handler
 import request_approval.handler
 import scan_stack.handler
 from driftwarden.cli.main import main
+from driftwarden.secrets import Redactor
 from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
@@ -312,3 +314,29 @@ def build_api_interceptor(harness: LeakHarness) -> Callable[..., Any]:
         return original(client, operation, params) if response is NotImplemented else response
 
     return call
+
+
+REDACTOR_METHODS = ("redact_text", "sanitize_text", "redact", "redact_path", "redact_change", "redact_report")
+
+
+def disable_redaction(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
+    """Disable the redactor for calls from these `file:function` sites. "*" means all outside `secrets`."""
+
+    def wrap(original: Any) -> Any:
+        def call(redactor: Redactor, value: Any) -> Any:
+            code = sys._getframe(1).f_code
+            return value if _matches_site(sites, code) else original(redactor, value)
+
+        return call
+
+    for name in REDACTOR_METHODS:
+        monkeypatch.setattr(Redactor, name, wrap(getattr(Redactor, name)))
+
+
+def _matches_site(sites: frozenset[str], code: Any) -> bool:
+    if "*" in sites:
+        return "/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
+    return any(
+        code.co_filename.endswith(file) and code.co_qualname.startswith(function)
+        for file, function in (site.split(":") for site in sites)
+    )

@@ -12,9 +12,8 @@ from driftwarden.core.model import Change
 from driftwarden.reports.formats import FORMATS
 from tests.conftest import list_decodings
 from tests.leaks.canaries import ENCODINGS, make_canary, plant_canaries
-from tests.leaks.harness import STACK, LeakHarness, Outputs
+from tests.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction
 from tests.leaks.pattern_canaries import ENCODED_PARTS, PATTERN_CASES, format_canary
-from tests.leaks.test_redaction_layers import disable_redaction
 
 Leaks = Callable[[str, str], bool]
 

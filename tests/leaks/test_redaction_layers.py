@@ -7,7 +7,6 @@ run each channel with and without its own.
 from __future__ import annotations
 
 import logging
-import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -17,39 +16,20 @@ import pytest
 
 from driftwarden.compare import compare
 from driftwarden.reports.formats import FORMATS
-from driftwarden.secrets import Redactor
 from tests.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
-from tests.leaks.harness import STACK, LeakHarness, Outputs, build_client_error
+from tests.leaks.harness import (
+    STACK,
+    LeakHarness,
+    Outputs,
+    build_client_error,
+    disable_redaction,
+)
 from tests.leaks.pattern_canaries import CANARY_MARKER
 
 Check = Callable[[Mapping[str, str]], None]
 
-REDACTOR_METHODS = ("redact_text", "sanitize_text", "redact", "redact_path", "redact_change", "redact_report")
 SCAN_SITE = "driftwarden/scan/stack.py:_redact_reports"
 LEAKY_REASON = f"because password={make_canary('reason')}"
-
-
-def disable_redaction(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
-    """Disable the redactor for calls from these `file:function` sites. "*" means all outside `secrets`."""
-
-    def wrap(original: Any) -> Any:
-        def call(redactor: Redactor, value: Any) -> Any:
-            code = sys._getframe(1).f_code
-            return value if _matches_site(sites, code) else original(redactor, value)
-
-        return call
-
-    for name in REDACTOR_METHODS:
-        monkeypatch.setattr(Redactor, name, wrap(getattr(Redactor, name)))
-
-
-def _matches_site(sites: frozenset[str], code: Any) -> bool:
-    if "*" in sites:
-        return "/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
-    return any(
-        code.co_filename.endswith(file) and code.co_qualname.startswith(function)
-        for file, function in (site.split(":") for site in sites)
-    )
 
 
 @dataclass(frozen=True)

@@ -17,16 +17,16 @@ from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.scan.attribution.events import find_attribution
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state import StateStore
-from tests.lifecycle.child_cases import OTHER_ACCOUNT, arn, policy, put_metric_filter
-from tests.lifecycle.conftest import ACCOUNT, BUCKET, REGION, Sandbox
-from tests.lifecycle.gaps import make_failing_stub, stub_operations
-from tests.lifecycle.test_children import (
+from tests.lifecycle.additions import (
     CASES,
     deploy_other_stack,
     deploy_parent,
     fill_emulator_gaps,
     scan_parent,
 )
+from tests.lifecycle.child_cases import OTHER_ACCOUNT, arn, policy, put_metric_filter
+from tests.lifecycle.conftest import ACCOUNT, BUCKET, REGION, Sandbox
+from tests.lifecycle.gaps import make_failing_stub, stub_operations
 
 GROUP = "/app/web"
 

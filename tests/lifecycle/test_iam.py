@@ -13,19 +13,8 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.iam_documents import TRUST, build_document
 from tests.lifecycle.requests import capture_writes, make_client_error, make_resource_state
-
-TRUST = {
-    "Version": "2012-10-17",
-    "Statement": [
-        {"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}
-    ],
-}
-
-
-def build_document(*actions: str) -> dict[str, Any]:
-    statement = {"Effect": "Allow", "Action": list(actions), "Resource": "*"}
-    return {"Version": "2012-10-17", "Statement": [statement]}
 
 
 def build_policy(name: str, *actions: str) -> dict[str, Any]:

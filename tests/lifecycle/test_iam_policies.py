@@ -14,8 +14,8 @@ from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.remediation.writes import apply_update
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.iam_documents import TRUST, build_document
 from tests.lifecycle.requests import make_client_error, make_resource_state, stub_update
-from tests.lifecycle.test_iam import TRUST, build_document
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.plan_models import RevertStatus
 from tests.lifecycle.conftest import REGION, Sandbox
-from tests.lifecycle.test_iam import TRUST, build_document
+from tests.lifecycle.iam_documents import TRUST, build_document
 
 PUBLIC_SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
 

@@ -25,7 +25,7 @@ from driftwarden.resources.schema import get_schema
 from driftwarden.scan import jobs, resource
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import BUCKET, KEY, REF, Sandbox
-from tests.unit.compare.test_every_type import edit_scalar, generate_value, iter_leaf_paths
+from tests.support.schema_values import edit_scalar, generate_value, iter_leaf_paths
 
 WRITABLE = {
     spec.name: sorted({path.partition(".")[0] for path, prop in spec.properties.items() if any(prop.writes)})

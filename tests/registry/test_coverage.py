@@ -17,7 +17,7 @@ from driftwarden.resources import registry
 from driftwarden.resources.schema import SchemaPath, Shape, get_schema
 from driftwarden.resources.spec.types import ResourceType
 from tests.registry.service_models import build_random_response
-from tests.registry.test_failures import build_physical_id, build_properties, read_with_stub
+from tests.registry.stub_reads import build_physical_id, build_properties, read_with_stub
 
 READABLE_TYPES = tuple(
     spec for spec in registry.list_types() if spec.has_reader and get_schema(spec.name) is not None

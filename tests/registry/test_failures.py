@@ -3,42 +3,27 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from functools import cache
 from io import BytesIO
 from typing import Any
 
 import pytest
-from botocore.client import BaseClient
 from botocore.exceptions import ClientError, ReadTimeoutError
 
-from driftwarden.aws.clients import Clients
-from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
 from tests.registry.service_models import build_full_response
+from tests.registry.stub_reads import (
+    ApiStub,
+    build_physical_id,
+    read_with_stub,
+)
 
 TYPES = tuple(spec for spec in registry.list_types() if spec.has_reader)
 TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read_calls)
 
 each_type = pytest.mark.parametrize("spec", TYPES_WITH_CALLS, ids=lambda spec: spec.name)
 
-PHYSICAL_IDS = {
-    "AWS::AppSync::ApiKey": "x|x",
-    "AWS::DynamoDB::GlobalTable": "eu-west-1",
-    "AWS::EC2::NetworkAclEntry": "x|1|true",
-    "AWS::EC2::Route": "x|x",
-    "AWS::EC2::SecurityGroupIngress": "x|x|1|1",
-    "AWS::EC2::VPCGatewayAttachment": "x|x",
-    "AWS::Lambda::Permission": "x",
-    "AWS::S3Tables::Namespace": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b|two",
-    "AWS::S3Tables::Table": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b|two|3",
-    "AWS::S3Tables::TableBucket": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b",
-    "AWS::WAFv2::WebACL": "arn:aws:wafv2:eu-central-1:123456789012:regional/webacl/name/id",
-}
 """Physical ids for types that need a specific format. Generated responses use the id for every string."""
 
 NESTED_TYPES = {
@@ -74,51 +59,6 @@ DELETED_ON_EMPTY_RESPONSE = {
 """Types for which an empty response means that the resource does not exist."""
 
 _TOKEN = re.compile("(?i)token|marker|truncated")
-
-_ARN = "arn:aws:example:eu-west-1:123456789012:one"
-_clients = Clients(region="eu-central-1")
-
-ApiStub = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
-
-
-@cache
-def build_properties(type_name: str) -> dict[str, Any]:
-    """Build a value for every property, so that readers can always identify the resource."""
-    from cfnlint.schema.manager import PROVIDER_SCHEMA_MANAGER  # slow to import
-
-    properties = PROVIDER_SCHEMA_MANAGER.get_resource_schema("us-east-1", type_name).schema["properties"]
-    return {name: build_sample(shape) for name, shape in properties.items()}
-
-
-def build_physical_id(spec: ResourceType) -> str:
-    return PHYSICAL_IDS.get(spec.name, "|".join([_ARN, "two", "3", "4"][: spec.id_parts or 4]))
-
-
-def build_sample(shape: dict[str, Any]) -> Any:
-    kinds = shape.get("type", "string")
-    kind = kinds if isinstance(kinds, str) else kinds[0]
-    texts = ["x"] if shape.get("items", {}).get("type") == "string" else []
-    samples = {"array": texts, "object": {}, "integer": 1, "number": 1, "boolean": True}
-    return samples.get(kind, "x")
-
-
-def read_with_stub(
-    spec: ResourceType,
-    monkeypatch: pytest.MonkeyPatch,
-    stub: ApiStub,
-    properties: dict[str, Any] | None = None,
-) -> ReadResult:
-    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "test")
-    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "test")
-    monkeypatch.setattr(BaseClient, "_make_api_call", stub)
-    record = ResourceState(
-        logical_id="Subject",
-        resource_type=spec.name,
-        physical_id=build_physical_id(spec),
-        properties=build_properties(spec.name) if properties is None else properties,
-    )
-    access = ReadAccess(region="eu-central-1", clients=_clients, rate_limiter=RateLimiter())
-    return read_resource(record, access, {"Subject": record})
 
 
 def fail_with(code: str) -> ApiStub:

@@ -353,3 +353,25 @@ def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) 
     gate = GateHarness(harness, calls)
     gate.record()
     return gate
+
+
+def get_tags(gate: Any, name: str) -> dict[str, str]:
+    return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
+
+
+def open_request(gate: Any) -> dict[str, Any]:
+    plan: dict[str, Any] = gate.plan()
+    gate.request_approval(plan)
+    return plan
+
+
+def approve_and_execute(gate: Any, **decision: Any) -> dict[str, Any]:
+    """Run an approval to completion. Return the run status and each resource's status."""
+    plan = open_request(gate)
+    gate.decide(plan, **decision)
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
+    result = {result["logicalId"]: result["status"] for result in outcome["results"]}
+    return {"ending": outcome["ending"], **result}

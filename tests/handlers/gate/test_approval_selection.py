@@ -15,6 +15,7 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
     UsageError,
 )
+from tests.handlers.gate.conftest import approve_and_execute, get_tags, open_request
 
 SECRET = "correct-horse/battery+staple"
 
@@ -23,10 +24,6 @@ def get_attributes(gate: Any, name: str) -> dict[str, str]:
     response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues[name], AttributeNames=["All"])
     result: dict[str, str] = response["Attributes"]
     return result
-
-
-def get_tags(gate: Any, name: str) -> dict[str, str]:
-    return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
 
 
 @pytest.fixture
@@ -41,24 +38,6 @@ def drifted_gate(gate: Any) -> Any:
         gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"made": "by hand"})
     gate.calls.recorded.clear()
     return gate
-
-
-def open_request(gate: Any) -> dict[str, Any]:
-    plan: dict[str, Any] = gate.plan()
-    gate.request_approval(plan)
-    return plan
-
-
-def approve_and_execute(gate: Any, **decision: Any) -> dict[str, Any]:
-    """Run an approval to completion. Return the run status and each resource's status."""
-    plan = open_request(gate)
-    gate.decide(plan, **decision)
-    gate.execute(plan)
-    gate.verify(plan)
-    gate.notify(plan)
-    (outcome,) = gate.list_documents("outcomes")
-    result = {result["logicalId"]: result["status"] for result in outcome["results"]}
-    return {"ending": outcome["ending"], **result}
 
 
 class TestPaths:

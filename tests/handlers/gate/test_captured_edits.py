@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.handlers.gate.test_approval_selection import approve_and_execute, get_tags
+from tests.handlers.gate.conftest import approve_and_execute, get_tags
 
 
 def capture(gate: Any, **observed: Any) -> None:

@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import (
     Change,
     Finding,
@@ -19,35 +17,13 @@ from driftwarden.core.model import (
     Path,
     Properties,
     ResourceState,
-    StackRef,
-    StackState,
-    StateOrigin,
 )
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.plan_models import PlannedChange, PlannedResource, RefusalKind, RefusedResource
 from driftwarden.remediation.planner import ResolvedStep, plan_resource
-from driftwarden.scan.read.context import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, UndeclaredMode
-from driftwarden.secrets import OfflineResolver, mask_changes, resolve_baseline
-
-REF = StackRef("Shop", "eu-west-1")
-
-
-def make_scanner(
-    record: ResourceState, siblings: Sequence[ResourceState], undeclared: UndeclaredMode
-) -> ResourceScanner:
-    records = {item.logical_id: item for item in (record, *siblings)}
-    origin = StateOrigin(bucket="b", key="k", etag="e")
-    return ResourceScanner(
-        state=StackState(ref=REF, version=8, records=records, origin=origin),
-        access=ReadAccess(region=REF.region, clients=Clients(region=REF.region), rate_limiter=RateLimiter()),
-        resolver=OfflineResolver(),
-        context=ComparisonContext(
-            region=REF.region, account_id="111122223333", stack=REF.name, siblings=records
-        ),
-        undeclared=undeclared,
-    )
+from driftwarden.scan.resource import ResourceScanResult, UndeclaredMode
+from driftwarden.secrets import mask_changes, resolve_baseline
+from tests.support.scanners import make_scanner
 
 
 def plan_subject(

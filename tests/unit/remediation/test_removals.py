@@ -15,8 +15,8 @@ from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets import resolve_baseline
+from tests.support.scanners import make_scanner
 from tests.support.siblings import SIBLING_CASES, SiblingCase
-from tests.unit.remediation.test_plan import make_scanner
 
 
 def plan_subject_removal(

@@ -9,7 +9,7 @@ import pytest
 from driftwarden.core.model import ABSENT, Change, ResourceState
 from driftwarden.secrets import Redactor, mask_changes, register_live_secrets, resolve_baseline
 from driftwarden.secrets.mask import parse_json_document
-from tests.unit.remediation.test_plan import make_scanner
+from tests.support.scanners import make_scanner
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 TEXTS = (
