@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.settings import ROLE_ARN_PATTERN
 
 
@@ -43,7 +43,7 @@ def read_state_file(path: Path) -> StateFileSummary:
     referenced_roles = {
         text
         for row in resources
-        for text in _iter_strings(row.get("properties"))
+        for text in iter_strings(row.get("properties"))
         if re.match(ROLE_ARN_PATTERN, text)
     }
     return StateFileSummary(
@@ -55,13 +55,5 @@ def read_state_file(path: Path) -> StateFileSummary:
 
 def _get_role_identifier(row: dict[str, Any]) -> str:
     """Return the role's ARN, which includes its path, or its name if no ARN was recorded."""
-    arns = [text for text in _iter_strings(row.get("attributes")) if re.match(ROLE_ARN_PATTERN, text)]
+    arns = [text for text in iter_strings(row.get("attributes")) if re.match(ROLE_ARN_PATTERN, text)]
     return arns[0] if arns else str(row.get("physicalId") or "")
-
-
-def _iter_strings(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _iter_strings(item)

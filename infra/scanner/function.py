@@ -50,6 +50,7 @@ from infra.shared.context import (
     METRICS_NAMESPACE,
     FunctionResources,
 )
+from infra.shared.function import suppress_redundant_dependency_lint
 from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
 
@@ -104,7 +105,7 @@ class ScannerFunction(Construct):
         )
         if watched.shard_resources:
             self._grant_self_invoke()
-        self._suppress_redundant_dependency_lint()
+        suppress_redundant_dependency_lint(self.function)
         self._add_failure_destination(shared.dead_letter_queue)
         self._suppress_nag_findings(shared)
 
@@ -210,12 +211,6 @@ class ScannerFunction(Construct):
         override_logical_id(
             self.function.node.find_child("EventInvokeConfig"), allocate_logical_id(self, "Invocations")
         )
-
-    def _suppress_redundant_dependency_lint(self) -> None:
-        """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
-        function = self.function.node.default_child
-        if isinstance(function, cdk.CfnResource):
-            function.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})
 
     def _suppress_nag_findings(self, shared: FunctionResources) -> None:
         has_inline_reads = not self.watched.role_arn

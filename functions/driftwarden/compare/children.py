@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -129,12 +130,3 @@ def matches_accepted(accepted: Any, live: Any) -> bool:
     if isinstance(accepted, str) and isinstance(live, str) and accepted != live:
         return fnmatchcase(live, "*".join(map(glob.escape, _MASKED.split(accepted))))
     return bool(accepted == live)
-
-
-def iter_strings(value: Any) -> Iterator[str]:
-    """Yield every string in a JSON value, except for keys."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, Mapping | list):
-        for item in value.values() if isinstance(value, Mapping) else value:
-            yield from iter_strings(item)

@@ -15,6 +15,7 @@ from typing import Any, Final, ParamSpec
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, UNKNOWN, Change, Path
+from driftwarden.core.property_paths import get_value
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.types import Prop
@@ -109,7 +110,7 @@ def explain_differences(
         ]
         if any(path[: len(entry)] == entry or entry[: len(path)] == path for entry in reported):
             context = _get_context(type_name, path)
-            undeclared = _get_value(baseline, path) is ABSENT
+            undeclared = get_value(baseline, path) is ABSENT
             yield RuleTrace(
                 path=path,
                 accepted=False,
@@ -129,7 +130,7 @@ def explain_differences(
                 evidence=_get_evidence(context),
             )
         else:
-            description, origin = _explain_implicit_match(_get_value(baseline, path))
+            description, origin = _explain_implicit_match(get_value(baseline, path))
             yield RuleTrace(path=path, accepted=True, rule=description, source_file=origin)
 
 
@@ -199,9 +200,3 @@ def _explain_implicit_match(state: Any) -> tuple[str, str]:
     if state is ABSENT:
         return "The value is undeclared and may be an AWS default.", "compare/undeclared.py"
     return "A number, boolean or timestamp equals its string form.", "compare/values.py"
-
-
-def _get_value(value: Any, path: Path) -> Any:
-    for step in path:
-        value = value.get(step, ABSENT) if isinstance(value, Mapping) else ABSENT
-    return value

@@ -10,10 +10,10 @@ from driftwarden.compare import name_rules
 from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import get_statements, is_policy
-from driftwarden.compare.children import iter_strings
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import is_disabled
 from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
 
 
 def looks_user_configured(prop: PropertyContext, aws: Any, record: ResourceState) -> bool:

@@ -77,10 +77,6 @@ class UpdateWithheld(UpdateFailed):
     """A write was blocked because it contained a secret mask or an unresolved reference."""
 
 
-class SecretError(DriftwardenError):
-    """A dynamic reference could not be resolved; the message never holds a secret's value."""
-
-
 class PublishError(DriftwardenError):
     """A report or an alert could not be delivered."""
 

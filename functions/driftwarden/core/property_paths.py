@@ -1,8 +1,8 @@
-"""Compare property paths, and read or replace the value at one."""
+"""Compare property paths, and read, replace or traverse nested property values."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Path
@@ -33,3 +33,32 @@ def replace_value(root: Any, path: Path, value: Any) -> Any:
         return root if value is ABSENT else replace_value({}, path, value)
     members = {**root, path[0]: replace_value(root.get(path[0], ABSENT), path[1:], value)}
     return {name: member for name, member in members.items() if member is not ABSENT}
+
+
+def iter_strings(value: Any) -> Iterator[str]:
+    """Yield every string in a JSON value, except for keys."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from iter_strings(item)
+
+
+def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
+    """Yield the paths, prefixed with `path`, at which two values are unequal. A list counts as one value."""
+    if isinstance(before, Mapping) and isinstance(after, Mapping):
+        for key in {**before, **after}:
+            yield from iter_differing_paths(before.get(key, ABSENT), after.get(key, ABSENT), (*path, key))
+    elif before != after:
+        yield path
+
+
+def escape_pointer_token(name: str) -> str:
+    """Escape one segment of a JSON pointer (RFC 6901, section 3)."""
+    return name.replace("~", "~0").replace("/", "~1")
+
+
+def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
+    """Index a list of objects by `field`, skipping elements that lack it. Any other value gives `{}`."""
+    items = elements if isinstance(elements, list) else []
+    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}

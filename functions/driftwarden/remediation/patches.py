@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from driftwarden.core.property_paths import escape_pointer_token
 from driftwarden.resources.spec.converters import number
 
 PatchOperation = dict[str, str]
@@ -24,12 +25,12 @@ def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[Pa
         live_map = live or {}
         for name, value in desired.items():
             yield from build_patch_operations(
-                f"{pointer}/{_escape_pointer_token(name)}", value, live_map.get(name)
+                f"{pointer}/{escape_pointer_token(name)}", value, live_map.get(name)
             )
         extra = sorted(
             name for name in live_map.keys() - desired.keys() if not isinstance(live_map[name], Mapping)
         )
-        yield from ({"op": "remove", "path": f"{pointer}/{_escape_pointer_token(name)}"} for name in extra)
+        yield from ({"op": "remove", "path": f"{pointer}/{escape_pointer_token(name)}"} for name in extra)
     elif isinstance(desired, list):
         desired_items, live_items = set(desired), set(live or ())
         yield from (
@@ -40,8 +41,3 @@ def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[Pa
         )
     else:
         yield {"op": "replace", "path": pointer, "value": number.write(desired)}
-
-
-def _escape_pointer_token(name: str) -> str:
-    """Escape a JSON pointer token (RFC 6901, section 3)."""
-    return name.replace("~", "~0").replace("/", "~1")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -12,7 +12,7 @@ from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Change, Path, Properties, ResourceState
-from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.property_paths import is_within, iter_differing_paths, overlaps
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 
@@ -47,17 +47,11 @@ def list_written_paths(record: ResourceState, live: Properties, desired: Propert
         before = live.get(key, live.get(alternates.get(key, ""), ABSENT))
         after = unwrap_secrets(desired.get(key, ABSENT))
         paths.extend(
-            _diff_paths(before, try_parse_json(after) if isinstance(before, Mapping) else after, (key,))
+            iter_differing_paths(
+                before, try_parse_json(after) if isinstance(before, Mapping) else after, (key,)
+            )
         )
     return paths
-
-
-def _diff_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
-    if isinstance(before, Mapping) and isinstance(after, Mapping):
-        for key in {**before, **after}:
-            yield from _diff_paths(before.get(key, ABSENT), after.get(key, ABSENT), (*path, key))
-    elif before != after:
-        yield path
 
 
 def find_plan_mismatch(

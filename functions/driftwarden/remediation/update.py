@@ -21,6 +21,7 @@ from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.errors import UpdateFailed, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import index_by
 from driftwarden.remediation.desired import format_placeholder_refusal
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action
@@ -137,7 +138,7 @@ class UpdateContext:
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
         desired, live = (
-            _index_by_key(get_path(properties, path), key) for properties in (self.desired, self.live)
+            index_by(key, get_path(properties, path)) for properties in (self.desired, self.live)
         )
         changed = [entry for name, entry in desired.items() if live.get(name) != entry]
         return changed, [entry for name, entry in live.items() if name not in desired]
@@ -266,11 +267,6 @@ def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
     """Convert a tag list or map to a dict, excluding tags written by AWS."""
     pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
     return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key, record)}
-
-
-def _index_by_key(value: Any, key: str) -> dict[Any, Any]:
-    entries = value if isinstance(value, list) else []
-    return {entry[key]: entry for entry in entries if isinstance(entry, Mapping) and key in entry}
 
 
 def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:

@@ -18,6 +18,7 @@ from driftwarden.aws.denials import (
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.property_paths import escape_pointer_token
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -159,7 +160,7 @@ def build_patch(
         operation
         for name in sorted(names)
         for operation in _diff_values(
-            f"/{_escape_pointer(name)}", desired.get(name, ABSENT), live.get(name, ABSENT)
+            f"/{escape_pointer_token(name)}", desired.get(name, ABSENT), live.get(name, ABSENT)
         )
     ]
 
@@ -173,14 +174,10 @@ def _diff_values(pointer: str, desired: Any, live: Any) -> Iterator[dict[str, An
         yield {"op": "add", "path": pointer, "value": desired}
     elif isinstance(desired, Mapping) and isinstance(live, Mapping) and live:
         for key in sorted({*desired, *live}):
-            inner = f"{pointer}/{_escape_pointer(key)}"
+            inner = f"{pointer}/{escape_pointer_token(key)}"
             yield from _diff_values(inner, desired.get(key, ABSENT), live.get(key, ABSENT))
     else:
         yield {"op": "replace", "path": pointer, "value": desired}
-
-
-def _escape_pointer(key: str) -> str:
-    return key.replace("~", "~0").replace("/", "~1")
 
 
 def _fetch_and_merge_system_tags(update: ResourceUpdate) -> dict[str, Any]:

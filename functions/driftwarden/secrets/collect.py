@@ -8,6 +8,7 @@ from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.secrets.credentials import (
     CREDENTIAL_PROPERTIES,
     find_secret_value_field,
@@ -100,7 +101,7 @@ def redact_request_values(
 
     for key, value in values.items():
         mask_credentials(value, (key,), record.resource_type, collect)
-    for document in _iter_strings(values):
+    for document in iter_strings(values):
         sensitive_values.update(
             document[start:end].strip("\"' \r") for start, end in find_yaml_credential_spans(document)
         )
@@ -241,7 +242,7 @@ def _iter_masked_strings(
     if mask is None:
         return
     if mask.secret:
-        yield from _iter_strings(value)
+        yield from iter_strings(value)
     elif isinstance(value, Mapping):
         for key, item in value.items():
             if include_uncertain or not (isinstance(item, str) and is_username_or_host(key, item)):
@@ -254,7 +255,7 @@ def _iter_masked_strings(
                 item, _get_element_mask(item, mask, include_uncertain), include_uncertain=include_uncertain
             )
     elif include_uncertain:
-        yield from _iter_strings(value)
+        yield from iter_strings(value)
 
 
 def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> SecretMask | None:
@@ -276,14 +277,3 @@ def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> S
         if all(element_mask is not None and element_mask.secret for element_mask in element_masks)
         else None
     )
-
-
-def _iter_strings(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, Mapping):
-        for item in value.values():
-            yield from _iter_strings(item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from _iter_strings(item)

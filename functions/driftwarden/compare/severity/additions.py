@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterable
 from typing import Any, Final
 
-from driftwarden.compare.children import iter_strings
 from driftwarden.compare.severity.grants import classify_policies
 from driftwarden.compare.severity.policies import (
     extract_statements,
@@ -16,6 +15,7 @@ from driftwarden.compare.severity.policies import (
     iter_conditions,
 )
 from driftwarden.core.model import ABSENT, Change, Severity, SeverityLevel
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.responses import get_path
 

@@ -21,7 +21,7 @@ from driftwarden.compare.severity.policies import (
     matches_action,
     restricts_callers,
 )
-from driftwarden.compare.severity.rule import parse_control_ids
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.model import Path, Severity, SeverityLevel
 
 _TRUST_POLICY: Final = "AssumeRolePolicyDocument"
@@ -103,10 +103,10 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
         name = arn.rsplit("/", 1)[-1]
         if name in _MANAGED_POLICY_RULES:
             rule, level, reason, controls = _MANAGED_POLICY_RULES[name]
-            severities.append(_build_severity(rule, level, reason, controls))
+            severities.append(build_severity(rule, level, reason, controls))
         elif resource_type == "AWS::IAM::User":
             severities.append(
-                _build_severity(
+                build_severity(
                     "A-USERPOL",
                     SeverityLevel.HIGH,
                     "permissions are attached directly to a user",
@@ -118,39 +118,33 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
     return severities or ([_NARROWER] if recorded - live else [])
 
 
-def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
-    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))
-
-
-_NARROWER: Final = _build_severity(
+_NARROWER: Final = build_severity(
     "A-NARROW", SeverityLevel.LOW, "fewer permissions than deployed: may break the application"
 )
-_WIDER: Final = _build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
+_WIDER: Final = build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
 
 
 def _classify_identity_policy(
     resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
 ) -> Iterator[Severity]:
     if any(_is_admin(statement) for statement in added):
-        yield _build_severity(
+        yield build_severity(
             "A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"
         )
     if level := classify_new_escalation(recorded, live):
-        yield _build_severity("A-ESC", level, "the policy allows privilege escalation")
+        yield build_severity("A-ESC", level, "the policy allows privilege escalation")
     for statement in added:
         if applies_to_all_resources(statement) and any(
             matches_action(statement, action) for action in _DATA_READ_ACTIONS
         ):
             controls = "KMS.1 KMS.2" if matches_action(statement, "kms:decrypt") else ""
-            yield _build_severity(
-                "A-DATA", SeverityLevel.HIGH, "data can be read from any resource", controls
-            )
+            yield build_severity("A-DATA", SeverityLevel.HIGH, "data can be read from any resource", controls)
         elif any(action.endswith(":*") for action in get_actions(statement)):
-            yield _build_severity(
+            yield build_severity(
                 "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
             )
         elif resource_type == "AWS::IAM::User":
-            yield _build_severity(
+            yield build_severity(
                 "A-USERPOL",
                 SeverityLevel.HIGH,
                 "permissions are attached directly to a user",
@@ -170,7 +164,7 @@ def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[State
     denied = [[statement for statement in side if not is_allow(statement)] for side in (recorded, live)]
     lost = find_uncovered(*denied)
     if any(key == "aws:securetransport" for statement in lost for key, _ in iter_conditions(statement)):
-        yield _build_severity(
+        yield build_severity(
             "P-S3-TLS", SeverityLevel.MEDIUM, "unencrypted HTTP requests are allowed", "S3.5 CIS-2.1.1"
         )
         lost = [
@@ -183,7 +177,7 @@ def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[State
         for s in (recorded, live)
     ]
     if lost or negated[1] > negated[0]:
-        yield _build_severity("A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened")
+        yield build_severity("A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened")
 
 
 def _classify_resource_policy(
@@ -196,7 +190,7 @@ def _classify_resource_policy(
         elif get_principals_by_kind(statement, "Service") and _is_condition_removed(
             recorded, statement, _SOURCE_CONDITION_KEYS
         ):
-            yield _build_severity(
+            yield build_severity(
                 "P-RES-SVC",
                 SeverityLevel.HIGH,
                 "a source restriction was removed (confused deputy risk)",
@@ -206,15 +200,15 @@ def _classify_resource_policy(
             matches_action(statement, action) for action in _BUCKET_ADMIN_ACTIONS
         ):
             if not get_principals(statement) <= recorded_principals:
-                yield _build_severity(
+                yield build_severity(
                     "P-S3-POL-X", SeverityLevel.HIGH, "a new principal can change bucket permissions", "S3.6"
                 )
             else:
-                yield _build_severity(
+                yield build_severity(
                     "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
                 )
         else:
-            yield _build_severity(
+            yield build_severity(
                 "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
             )
 
@@ -226,14 +220,12 @@ def _classify_public_statement(resource_type: str, statement: Statement) -> Seve
             for action in ("s3:putobject", "s3:deleteobject", "s3:putbucketpolicy")
         )
         if writes:
-            return _build_severity(
+            return build_severity(
                 "P-S3-POL-W", SeverityLevel.CRITICAL, "the bucket is publicly writable", "S3.3"
             )
-        return _build_severity(
-            "P-S3-POL-R", SeverityLevel.CRITICAL, "the bucket is publicly readable", "S3.2"
-        )
+        return build_severity("P-S3-POL-R", SeverityLevel.CRITICAL, "the bucket is publicly readable", "S3.2")
     controls = _PUBLIC_CONTROLS.get(resource_type, "")
-    return _build_severity(
+    return build_severity(
         "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access", controls
     )
 
@@ -244,15 +236,15 @@ def _classify_trust_policy(
     for statement in added:
         if has_wildcard_principal(statement):
             level = SeverityLevel.HIGH if restricts_callers(statement) else SeverityLevel.CRITICAL
-            yield _build_severity("A-TRUST-ANY", level, "anyone can assume this role")
+            yield build_severity("A-TRUST-ANY", level, "anyone can assume this role")
         elif get_principals_by_kind(statement, "Federated"):
-            yield _build_severity(
+            yield build_severity(
                 "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
             )
         elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):
-            yield _build_severity("A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed")
+            yield build_severity("A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed")
         else:
-            yield _build_severity(
+            yield build_severity(
                 "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
             )
 

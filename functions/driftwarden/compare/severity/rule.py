@@ -214,3 +214,8 @@ def _contains_any(value: Any, words: Iterable[str]) -> bool:
 
 def _to_lowercase(value: Any) -> str:
     return str(value).lower() if isinstance(value, str | int | bool) else ""
+
+
+def build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
+    """Build a severity. `controls` are space-separated control ids, such as `EC2.13 CIS-5.3`."""
+    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))

@@ -8,7 +8,7 @@ from functools import cached_property
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
-from driftwarden.compare.severity.rule import parse_control_ids, parse_number
+from driftwarden.compare.severity.rule import build_severity, parse_number
 from driftwarden.core.model import Severity, SeverityLevel
 
 _ADMIN_PORTS: Final = (22, 3389)
@@ -100,28 +100,28 @@ def classify_egress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live egress rules."""
     old_rules, new_rules = _parse_rules(before), _parse_rules(after)
     if _find_added(old_rules, new_rules):
-        return [_build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")]
+        return [build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")]
     return _classify_not_widened(old_rules, new_rules)
 
 
 def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
     if not rule.is_public:
-        return _build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+        return build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
     if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
         controls = "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4"
-        return _build_severity(
+        return build_severity(
             "P-SG-ADMIN", SeverityLevel.CRITICAL, "admin port open to the internet", controls
         )
     if rule.includes_any_port(_RISKY_PORTS):
-        return _build_severity(
+        return build_severity(
             "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
         )
     if rule.includes_any_port(_EXTRA_RISKY_PORTS):
-        return _build_severity("P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet")
+        return build_severity("P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet")
     if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
         level = SeverityLevel.MEDIUM if was_public else SeverityLevel.HIGH
-        return _build_severity("P-SG-WEB", level, "service reachable from the internet")
-    return _build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
+        return build_severity("P-SG-WEB", level, "service reachable from the internet")
+    return build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
 
 
 def _classify_not_widened(
@@ -129,9 +129,9 @@ def _classify_not_widened(
 ) -> list[Severity]:
     if _find_added(new_rules, old_rules):
         return [
-            _build_severity("P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients")
+            build_severity("P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients")
         ]
-    return [_build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")]
+    return [build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")]
 
 
 def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
@@ -145,7 +145,3 @@ def _parse_rules(value: Any) -> list[TrafficRule]:
         for rule in entries
         if isinstance(rule, Mapping) and not {*rule} <= _METADATA_FIELDS
     ]
-
-
-def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
-    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))

@@ -12,7 +12,7 @@ from functools import cached_property, reduce
 from typing import Any, Final
 
 from driftwarden.compare.absence import is_unset
-from driftwarden.compare.children import iter_strings, list_parent_names
+from driftwarden.compare.children import list_parent_names
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext, get_type_rules
@@ -28,6 +28,7 @@ from driftwarden.core.model import (
     ResourceState,
     StackRef,
 )
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty

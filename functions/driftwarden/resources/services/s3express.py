@@ -8,7 +8,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.s3 import rules
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import ConvertFunction, map_items, tag_list
+from driftwarden.resources.spec.converters import map_items, tag_list, wrap_items
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
@@ -48,11 +48,7 @@ def _build_call_if_declared(
     )
 
 
-def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
-    return lambda values: {field: [convert(value) for value in values]}
-
-
-_lifecycle: Final = _wrap_rules("Rules", rules.lifecycle_rule)
+_lifecycle: Final = wrap_items("Rules", rules.lifecycle_rule)
 
 DIRECTORY_BUCKET = ResourceType(
     name="AWS::S3Express::DirectoryBucket",
@@ -105,7 +101,7 @@ DIRECTORY_BUCKET = ResourceType(
     ),
     properties={
         "BucketEncryption": Prop(
-            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            wrap_items("ServerSideEncryptionConfiguration", rules.encryption_rule),
             response_path="BucketEncryption",
         ),
         "BucketName": Prop(read=lambda context: context.id),

@@ -262,3 +262,8 @@ def sort_by(*fields: str) -> ConvertFunction:
         return sorted(values, key=lambda v: build_collation_key(" ".join(str(v.get(m, "")) for m in fields)))
 
     return read
+
+
+def wrap_items(field: str, convert: ConvertFunction) -> ConvertFunction:
+    """Build a read-only converter that converts each element of a list and returns `{field: list}`."""
+    return lambda values: {field: [convert(value) for value in values]}

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import ValueEncoder, is_hashed
@@ -159,12 +159,12 @@ class DeploymentChange:
                 for path in self._snapshot.changed_paths
                 if self._is_declared(path) and get_value(self._record.baseline, path) is ABSENT
             ]
-            return [*_iter_differences(self._old.observed, self._new.observed, ()), *removed]
+            return [*iter_differing_paths(self._old.observed, self._new.observed, ()), *removed]
         # This is the first capture, so only what a scan has seen is known.
         values = self._snapshot.values
         return [
             path
-            for path in _iter_differences(values, self._new.observed, ())
+            for path in iter_differing_paths(values, self._new.observed, ())
             if get_value(self._new.observed, path) is not ABSENT
             and (self._is_open(path) or get_value(values, path) is not ABSENT)
         ]
@@ -209,14 +209,6 @@ def _drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]
         ):
             remaining[name] = value
     return remaining
-
-
-def _iter_differences(old: Any, new: Any, path: Path) -> Iterator[Path]:
-    if isinstance(old, Mapping) and isinstance(new, Mapping):
-        for name in {**old, **new}:
-            yield from _iter_differences(old.get(name, ABSENT), new.get(name, ABSENT), (*path, name))
-    elif old != new:
-        yield path
 
 
 def _hash(value: Any) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import index_by
 from driftwarden.resources.services.dynamodb.settings import (
     NOT_FOUND_CODES,
     convert_resource_policy,
@@ -86,12 +87,6 @@ def extract_read_capacity(
         for name, read in _READ_CAPACITY_READERS.items()
         if name in declared and name != unused
     }
-
-
-def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
-    """Index a list of objects by `field`, skipping elements that lack it."""
-    items = elements if isinstance(elements, list) else []
-    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}
 
 
 def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import index_by
 from driftwarden.resources.services.dynamodb import changes, replicas
 from driftwarden.resources.services.dynamodb.capacity import (
     resolve_index_warm_throughput,
@@ -17,7 +18,6 @@ from driftwarden.resources.services.dynamodb.declared import (
     convert_insights,
     extract_read_capacity,
     extract_table_settings,
-    index_by,
 )
 from driftwarden.resources.services.dynamodb.replicas import build_replica_arn
 from driftwarden.resources.services.dynamodb.settings import (

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.responses import (
 )
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 
 _PRINCIPALS: Final = (
     ("Roles", "GetRolePolicy", "RoleName"),
@@ -140,14 +140,9 @@ def _build_attach_write(kind: str) -> ListWrite:
     return ListWrite(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, add_path=f"{kind}Name")
 
 
-def _would_detach(desired: Any, live: Any) -> bool:
-    recorded = desired if isinstance(desired, list) else []
-    return isinstance(live, list) and any(principal not in recorded for principal in live)
-
-
 _ATTACHED_ELSEWHERE: Final = RevertWarning(
     "it is attached to principals that are not in the baseline, which would lose permissions",
-    _would_detach,
+    removes_elements,
 )
 
 _DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)

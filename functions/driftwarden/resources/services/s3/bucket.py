@@ -21,12 +21,12 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import (
-    ConvertFunction,
     map_items,
     pick,
     pick_with_defaults,
     tag_list,
     wrap_in,
+    wrap_items,
 )
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
@@ -45,10 +45,6 @@ _NOTHING_BLOCKED: Final = {
     "IgnorePublicAcls": False,
     "RestrictPublicBuckets": False,
 }
-
-
-def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
-    return lambda values: {field: [convert(value) for value in values]}
 
 
 def _convert_lifecycle(response: Any) -> dict[str, Any]:
@@ -105,7 +101,7 @@ BUCKET = ParentType(
             evidence="PutBucketAnalyticsConfiguration reference",
         ),
         "BucketEncryption": Prop(
-            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            wrap_items("ServerSideEncryptionConfiguration", rules.encryption_rule),
             response_path="encryption",
             empty={"ServerSideEncryptionConfiguration": []},
             initial_value={
@@ -127,7 +123,7 @@ BUCKET = ParentType(
         ),
         "BucketName": Prop(read=lambda context: context.id),
         "CorsConfiguration": Prop(
-            _wrap_rules("CorsRules", rules.cors_rule),
+            wrap_items("CorsRules", rules.cors_rule),
             response_path="cors",
             empty={"CorsRules": []},
             never_defaulted=True,
@@ -242,7 +238,7 @@ BUCKET = ParentType(
         "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
         "ObjectLockEnabled": Prop(lambda state: state == "Enabled", response_path="lock.ObjectLockEnabled"),
         "OwnershipControls": Prop(
-            _wrap_rules("Rules", pick("ObjectOwnership")),
+            wrap_items("Rules", pick("ObjectOwnership")),
             response_path="ownership",
             empty={"Rules": []},
             initial_value={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
