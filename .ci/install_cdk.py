@@ -1,4 +1,4 @@
-"""Install the CDK command-line tool with the Node.js that comes as a Python wheel: the machine needs none.
+"""Install the CDK CLI with the Node.js from a Python wheel, so that no system Node.js is needed.
 
 python .ci/install_cdk.py FOLDER    install what infra/package-lock.json pins, and write FOLDER/cdk
 python .ci/install_cdk.py --lock    resolve infra/package.json into infra/package-lock.json

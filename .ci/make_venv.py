@@ -1,4 +1,4 @@
-"""Make a virtual environment, also where Python came without `venv` or `ensurepip` (Debian splits them off).
+"""Create a virtual environment, even without `venv` or `ensurepip`, which Debian packages separately.
 
     python3 .ci/make_venv.py FOLDER
 

@@ -109,9 +109,10 @@ def list_decodings(text: str) -> set[str]:
 
 @pytest.fixture(scope="session")
 def leaks() -> Callable[[str, str], bool]:
-    """`leaks(output, canary)`: whether an output gives a planted value away, in any encoding.
+    """Provide `leaks(output, canary)`, which returns whether the output contains a planted secret.
 
-    It decodes the output instead of encoding the canary, so that it shares nothing with the code under test.
+    The search ignores case and decodes Base64, HTML, URL and JSON escapes. The redactor encodes secrets
+    instead, so the two share no code.
     """
 
     def search(output: str, canary: str) -> bool:

@@ -1,3 +1,3 @@
-"""The version of the whole: the package, its reports and its requests say it."""
+"""The package version, which also appears in reports and AWS requests."""
 
 __version__ = "0.1.0"

@@ -109,7 +109,7 @@ class RunInput(RevertRequest):
 
     @property
     def name(self) -> str:
-        """The name that its execution must have."""
+        """The required name of the `run` execution: `{planId}-{number}`."""
         return build_run_name(self.plan_id, self.number)
 
 
@@ -287,7 +287,12 @@ def dispatch_step(event: Any, steps: Mapping[str, StepHandler]) -> dict[str, Any
 
 
 def report_rejected_invocation(environment: GateEnvironment, reason: str) -> None:
-    """Emit a metric and notify approvers that an invocation or document failed verification."""
+    """Emit a metric and notify approvers that an invocation or document failed verification.
+
+    Args:
+        environment: Supplies the approvals topic. A failed sns:Publish is only logged.
+        reason: The verification error. It is redacted here.
+    """
     emit_refused_metric()
     notification = build_rejected_invocation_notification(
         redactor.redact_text(reason), function=os.environ.get("AWS_LAMBDA_FUNCTION_NAME", "")
@@ -299,7 +304,12 @@ def report_rejected_invocation(environment: GateEnvironment, reason: str) -> Non
 
 
 def parse_input(model: type[E], raw: Any, description: str) -> E:
-    """Validate `raw` against `model`. `description` names the expected input, such as "a decision".
+    """Validate a Lambda event or an execution's input.
+
+    Args:
+        model: The Pydantic model to return an instance of.
+        raw: The parsed JSON value.
+        description: Completes the error "The input is not ...", such as "a decision".
 
     Raises:
         UsageError: Validation failed. The message contains no input values.

@@ -19,7 +19,13 @@ MAX_ENV_SETTINGS_CHARS = 2000
 
 
 def create_settings_layer(scope: Construct, name: str, text: str) -> lambda_.LayerVersion:
-    """Create a layer that contains `text` as `driftwarden_settings/stacks.json`."""
+    """Create a Lambda layer that contains `driftwarden_settings/stacks.json`.
+
+    Args:
+        scope: Parent construct.
+        name: Construct id.
+        text: The JSON document, written at synthesis. CDK tokens in it are not resolved.
+    """
     folder = Path(tempfile.mkdtemp(prefix="driftwarden-"))
     package = folder / "python" / PACKAGE
     package.mkdir(parents=True)

@@ -11,6 +11,9 @@ def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedSta
     """Group watched stacks by the number of the CloudFormation stack that holds their scanner.
 
     The number is a hash of account, region and name, so scanners move only when `scanner_stacks` changes.
+
+    Returns:
+        The watched stacks by number, from 1 to `scanner_stacks`. Numbers without a stack are omitted.
     """
     assignments: dict[int, list[WatchedStack]] = {}
     for watched in config.stacks:

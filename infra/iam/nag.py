@@ -10,7 +10,13 @@ from constructs import IConstruct
 
 
 def suppress_findings(construct: IConstruct, reason: str, *findings: str) -> None:
-    """Suppress cdk-nag findings, such as `AwsSolutions-S1`, on a construct and its children."""
+    """Suppress cdk-nag findings on a construct and its children.
+
+    Args:
+        construct: The construct that causes the findings.
+        reason: Justification for security reviewers.
+        *findings: Finding ids, such as `AwsSolutions-S1`.
+    """
     if findings:
         Validations.of(construct).acknowledge(*(Acknowledgment(id=name, reason=reason) for name in findings))
 
@@ -31,7 +37,13 @@ XRAY_JUSTIFICATION = {"xray:PutTelemetryRecords": "X-Ray does not support resour
 
 
 def suppress_wildcard_arns(construct: IConstruct, reason: str, *arns: str) -> None:
-    """Suppress the cdk-nag wildcard finding for exactly these ARN patterns."""
+    """Suppress the cdk-nag finding AwsSolutions-IAM5 for specific ARN patterns.
+
+    Args:
+        construct: Role or policy that contains the statements.
+        reason: Justification for security reviewers.
+        *arns: The patterns exactly as in the statements. They may contain CDK tokens.
+    """
     stack = Stack.of(construct)
     suppress_findings(
         construct,

@@ -182,7 +182,11 @@ def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[
 
 
 def get_nested_stack_arns(watched: WatchedStack, arns: Iterable[str]) -> list[str]:
-    """Return, for each of the stack's ARNs in the reports bucket, the pattern for its nested stacks."""
+    """Convert a stack's ARNs in the reports bucket to patterns for its nested stacks.
+
+    Returns:
+        The `arns` that contain `/{region}/{stack}`, with `~*` after the stack name.
+    """
     path = f"/{watched.region}/{watched.name}"
     return [f"{path}~*".join(arn.rsplit(path, 1)) for arn in arns if path in arn]
 

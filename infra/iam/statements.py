@@ -22,7 +22,9 @@ def compact_statements(
 ) -> Iterator[iam.PolicyStatement]:
     """Merge and deduplicate allow statements, then split them so that each fits a managed policy.
 
-    Each statement gets a numbered Sid, which stops the CDK from merging them again.
+    Args:
+        statements: Allow statements. Only their actions, resources and conditions are kept.
+        sid_prefix: Start of the numbered Sids, which stop the CDK from merging the statements again.
     """
     number = 0
     for (actions, conditions), resources in _merge_statements(statements).items():

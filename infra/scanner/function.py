@@ -118,7 +118,7 @@ class ScannerFunction(Construct):
         return create_scan_count_metric(account=stack.account, region=stack.region, stack=stack.name)
 
     def exclude_nested_stacks(self, stacks: Sequence[WatchedStack]) -> None:
-        """Leave the nested stacks among `stacks` to their own scanners."""
+        """Stop this scanner from scanning the nested stacks in `stacks`, which have their own scanners."""
         names = sorted(other.name for other in stacks if other.is_nested_in(self.watched))
         if names:
             self.function.add_environment("EXCLUDED_NESTED_STACKS", json.dumps(names))

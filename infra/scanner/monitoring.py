@@ -216,7 +216,13 @@ def create_alarm(
 
 
 def create_search_expression(query: str, statistic: str, seconds: int) -> cloudwatch.MathExpression:
-    """Create a CloudWatch SEARCH expression with a period of `seconds`."""
+    """Create a CloudWatch SEARCH expression for a dashboard.
+
+    Args:
+        query: Metric schema and search terms, without single quotes.
+        statistic: CloudWatch statistic, such as `Maximum`.
+        seconds: Length of one period.
+    """
     return cloudwatch.MathExpression(
         expression=f"SEARCH('{query}', '{statistic}', {seconds})",
         using_metrics={},

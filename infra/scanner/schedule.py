@@ -91,7 +91,14 @@ class ScheduleSettings(Protocol):
 def create_scheduler_role(
     scope: Construct, construct_id: str, description: str, shared: DeploymentResources
 ) -> iam.Role:
-    """Create an EventBridge Scheduler role with access to the dead-letter queue only."""
+    """Create an EventBridge Scheduler role with access to the dead-letter queue only.
+
+    Args:
+        scope: Parent construct.
+        construct_id: Id within `scope`.
+        description: Role description, after the prefix "Driftwarden: ".
+        shared: Supplies the dead-letter queue and its KMS key.
+    """
     role = iam.Role(
         scope,
         construct_id,

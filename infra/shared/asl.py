@@ -29,7 +29,13 @@ class LambdaTarget:
 
 
 def build_invoke_task(target: LambdaTarget, payload: State, result_keys: tuple[str, ...]) -> State:
-    """Build a Task state that invokes a function and keeps `result_keys` of its response."""
+    """Build a Task state that calls lambda:Invoke. The caller adds `Next` or `End`.
+
+    Args:
+        target: The function to invoke.
+        payload: The event. Keys that end in `.$` take a JSONPath.
+        result_keys: Top-level keys of the function's response to keep. The state fails if one is missing.
+    """
     return {
         "Type": "Task",
         "Resource": LAMBDA_INVOKE.format(partition=target.partition),
@@ -72,5 +78,11 @@ def build_retrier(errors: list[str], seconds: int, attempts: int, *, backoff: fl
 
 
 def build_catcher(errors: list[str], next_state: str, path: str = "$.error") -> State:
-    """Build a `Catch` entry that stores the error at `path`."""
+    """Build a `Catch` entry.
+
+    Args:
+        errors: Error names to match, such as `States.ALL`.
+        next_state: Name of the state that handles the error.
+        path: JSONPath at which `{Error, Cause}` is added to the state's input.
+    """
     return {"ErrorEquals": errors, "ResultPath": path, "Next": next_state}

@@ -24,7 +24,7 @@ class EncryptionKey(Construct):
         self._allow_alarms()
 
     def _allow_logs(self) -> None:
-        """CloudWatch Logs User Guide, "Encrypt log data in CloudWatch Logs using AWS KMS"."""
+        """Allow CloudWatch Logs to use the key (User Guide, "Encrypt log data ... using AWS KMS")."""
         stack = cdk.Stack.of(self)
         log_groups = stack.format_arn(
             service="logs",
@@ -49,7 +49,10 @@ class EncryptionKey(Construct):
         )
 
     def _allow_alarms(self) -> None:
-        """Amazon SNS Developer Guide, "Enable compatibility between event sources and encrypted topics"."""
+        """Allow CloudWatch alarms to publish to topics that the key encrypts.
+
+        See the SNS Developer Guide, "Enable compatibility between event sources and encrypted topics".
+        """
         self.key.add_to_resource_policy(
             iam.PolicyStatement(
                 sid="AlarmsToTopic",

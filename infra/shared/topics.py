@@ -39,7 +39,9 @@ class NotificationTopic(Construct):
     def add_filtered_subscriptions(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
         """Add SNS subscriptions filtered on the `kind` attribute.
 
-        `subscribers` must not already have an unfiltered subscription.
+        Args:
+            subscribers: Email addresses, HTTPS URLs or SQS queue ARNs without an unfiltered subscription.
+            kinds: The `kind` values to deliver.
         """
         self._subscribe(subscribers, "Also", {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
 

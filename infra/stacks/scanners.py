@@ -28,7 +28,12 @@ class ScannerGroup:
         self._scheduler_role = SchedulerRole(scope, "Starter", shared=shared)
 
     def add(self, watched: WatchedStack, all_watched: Sequence[WatchedStack]) -> ScannerFunction:
-        """Add a scanner with its schedule and alarms."""
+        """Add a scanner with its schedule and alarms.
+
+        Args:
+            watched: The stack to scan.
+            all_watched: All listed stacks. Nested stacks among them are left to their own scanners.
+        """
         defaults = self._shared.defaults
         account, region, name = watched.identity
         suffix = "-".join(filter(None, (name, region, account)))

@@ -135,9 +135,14 @@ class Clients:
             self._throttle_counts[service, event_name.rpartition(".")[2], region] += 1
 
     def get_paginator(self, service: str, operation: str, region: str | None = None) -> Any:
-        """Return the retrying client's paginator for a method such as `list_role_policies`.
+        """Return a cached paginator of the retrying client.
 
         Created under a lock because a session's first paginator lists botocore's whole data directory.
+
+        Args:
+            service: boto3 service name.
+            operation: Client method name, such as `list_role_policies`.
+            region: Overrides the default region.
         """
         key = (service, operation, region or self.region)
         paginator = self._paginators.get(key)

@@ -10,7 +10,12 @@ _HOSTS_BY_REGION_PREFIX: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "con
 
 
 def build_console_url(region: str, page: str) -> str:
-    """Return the URL of `page` (a path, with optional query and fragment) in a region's partition."""
+    """Return the URL of a page in the AWS Management Console.
+
+    Args:
+        region: Selects the partition's host name, and becomes the `region` query parameter.
+        page: URL-encoded path without a leading slash, with an optional query and fragment.
+    """
     region = quote(region, safe="", errors="replace")
     hosts = (host for prefix, host in _HOSTS_BY_REGION_PREFIX.items() if region.startswith(prefix))
     location, separator, fragment = page.partition("#")

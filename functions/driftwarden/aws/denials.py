@@ -43,7 +43,15 @@ def format_setting(name: str, values: Iterable[str]) -> str:
 
 
 def format_config_advice(name: str, values: Iterable[str]) -> str:
-    """Advise adding `values` to a setting of the stack's `[[stacks]]` or `[[fleets]]` table."""
+    """Advise adding values to a list setting of the deployment.
+
+    Args:
+        name: Key in the stack's `[[stacks]]` or `[[fleets]]` table.
+        values: Entries to add.
+
+    Returns:
+        A lower-case clause without a period that quotes the line of TOML.
+    """
     return f"in a deployment, add {format_setting(name, values)} in watched-stacks.toml and redeploy"
 
 
@@ -53,7 +61,11 @@ def format_key_advice(key_arn: str) -> str:
 
 
 def describe_other_policy(message: str) -> str:
-    """Explain a denial that no permission of the caller can fix, or return an empty string."""
+    """Explain an access denial that a policy outside the role caused, such as a service control policy.
+
+    Returns:
+        A sentence without a period, or "" if AWS's error `message` names no such policy.
+    """
     match = _OTHER_POLICY.search(message)
     return f"No Driftwarden setting overrides the {match[1]}: change that policy" if match else ""
 

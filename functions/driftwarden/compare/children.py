@@ -26,7 +26,17 @@ _SECRET_SUFFIX: Final = re.compile(r"-[A-Za-z0-9]{6}$")
 def find_declarations(
     collection: ChildCollection, children: Sequence[Child], parent: ResourceState, resources: SiblingLookup
 ) -> list[ResourceState | None]:
-    """Return, for each child of `parent`, the one of `resources` that declares it, or None."""
+    """Find the resource that declares each live child, including CDK `AwsCustomResource` calls.
+
+    Args:
+        collection: The kind of child, with the resource types that can declare one.
+        children: Items of the service's list response.
+        parent: The resource that they are attached to.
+        resources: The resources to search, from this stack or others.
+
+    Returns:
+        One entry per child, in order: the declaring resource, or None.
+    """
     names = list_parent_names(parent)
     owners: list[ResourceState | None] = [None] * len(children)
     for declaration in collection.declared_by:

@@ -53,6 +53,7 @@ class ResourceDiffer:
     def from_record(
         cls, record: ResourceState, baseline: Mapping[str, Any], context: ComparisonContext
     ) -> ResourceDiffer:
+        """Create a differ for a resource. `baseline` is `record.baseline` with references resolved."""
         observed = record.observed is not None
         return cls(
             record=record,

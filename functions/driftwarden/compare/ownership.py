@@ -1,4 +1,4 @@
-"""Apply what other stacks declare to the result of a comparison."""
+"""Exclude from a comparison the live values that other stacks declare."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def apply_ownership(
     result: ComparisonResult,
     compare_again: Callable[[Properties, Properties], ComparisonResult],
 ) -> ComparisonResult:
-    """Remove what other stacks declare from `result`, and mark conflicts and failed checks.
+    """Drop the changes that other stacks declare, and flag those with conflicting or unverified owners.
 
     Other stacks are read only if one of them could explain a change. `compare_again` compares a baseline with
     live properties, regardless of other stacks.
@@ -62,7 +62,14 @@ def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResou
 
 
 def declares_value(differ: ResourceDiffer, other: ForeignResource, name: str, values: Properties) -> bool:
-    """Return whether `other` declares the value that the top-level property `name` has in `values`."""
+    """Return whether another stack declares a given value for the same resource.
+
+    Args:
+        differ: Supplies the resource's comparison rules.
+        other: The other stack's entry for the resource.
+        name: Top-level property name.
+        values: Live or desired properties, from which the value of `name` is taken.
+    """
     return name in other.properties and differ.matches_template(
         differ.root.get_child(name), other.properties[name], values.get(name, ABSENT)
     )
@@ -71,7 +78,16 @@ def declares_value(differ: ResourceDiffer, other: ForeignResource, name: str, va
 def explain_ownership(
     differ: ResourceDiffer, live: Properties, traces: Iterable[RuleTrace]
 ) -> Iterator[RuleTrace]:
-    """Name the other stacks that declare the live value, or a part of it, in each trace."""
+    """Add to `--why` explanations the other stacks that declare all or part of a live value.
+
+    Args:
+        differ: The differ of the resource.
+        live: Properties read from AWS.
+        traces: Explanations from `explain_differences`.
+
+    Yields:
+        One trace per input, in order; unchanged if no other stack is involved.
+    """
     for trace in traces:
         name = str(trace.path[0])
         owners = [
@@ -107,7 +123,10 @@ def _describe_conflict(differ: ResourceDiffer, name: str, live: Properties) -> s
 
 
 def _is_account_wide(differ: ResourceDiffer) -> bool:
-    """Cloud Control identifies most account-wide settings by the account id."""
+    """Return whether the resource is an account-wide setting.
+
+    Cloud Control identifies most such settings by the account id.
+    """
     spec = get_declaration(differ.record.resource_type)
     return bool(spec and spec.account_wide) or differ.record.physical_id == differ.context.account_id
 

@@ -282,7 +282,7 @@ class PropertyContext:
 
     @property
     def is_list(self) -> bool:
-        """False for list elements, so that a nested list does not inherit the outer list's ordering rule."""
+        """Whether list rules apply here. False for list elements, which do not inherit the list's rules."""
         return self.pattern[-1:] != (WILDCARD,)
 
     @cached_property

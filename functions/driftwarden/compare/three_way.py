@@ -85,7 +85,7 @@ def find_contradictions(
 def drop_uncaptured_fields(
     record: ResourceState, template: Properties, capture: Properties, live: Properties
 ) -> dict[str, Any]:
-    """Return the template without the nested fields whose absence from the capture proves nothing.
+    """Return the template without the nested fields that cdkd could not have captured.
 
     These are fields that Driftwarden reads and cdkd does not, and fields newer than the bundled schema.
 
@@ -138,9 +138,10 @@ def _iter_extra_entries(record: ResourceState, template: Properties, actual: Pro
 
 
 def _may_be_omitted(record: ResourceState, change: Change) -> bool:
-    """Cloud Control handlers omit some settings, such as a database parameter at its default value.
+    """Return whether a missing scalar may only have been omitted by a Cloud Control handler.
 
-    If an earlier capture had the setting, the snapshot reports its removal.
+    An example is a database parameter at its default value. If an earlier capture had the setting, the
+    snapshot reports its removal.
     """
     is_setting = change.aws is ABSENT and not isinstance(change.state, Mapping | list)
     return record.provisioned_by == "cc-api" and is_setting and not is_tag_property(str(change.path[0]))

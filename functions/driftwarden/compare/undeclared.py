@@ -104,7 +104,7 @@ class _UndeclaredFinder:
         )
 
     def _is_new_reference(self, prop: PropertyContext, aws: Any) -> bool:
-        """Match a key or description that a Cloud Control capture lacks; it omits no set value."""
+        """Match a KMS key or description that Cloud Control would have captured had it been set."""
         is_complete = self.differ.observed and self.differ.record.provisioned_by == "cc-api"
         if not (is_complete and isinstance(aws, str)) or name_rules.AWS_MANAGED_KEY.search(aws):
             return False

@@ -52,7 +52,7 @@ def find_unreturned(record: ResourceState, live: Properties) -> tuple[Unreturned
 
 
 def find_removed(record: ResourceState, live: Properties) -> list[str]:
-    """Return the declared properties that a capture or read would contain if they were still set."""
+    """Return the names of the declared properties that `live` lacks although AWS returns them when set."""
     root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
     return [
         name

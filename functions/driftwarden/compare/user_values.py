@@ -42,7 +42,7 @@ def has_extra_security_groups(prop: PropertyContext, aws: Any, record: ResourceS
 
 
 def is_external(aws: Any, record: ResourceState, account_id: str | None) -> bool:
-    """Match another account's key or role, and a policy that allows everyone or another account."""
+    """Return whether a value is another account's KMS or IAM ARN, or a public or cross-account policy."""
     document = try_parse_json(aws)
     if is_policy(document):
         return any(_allows_external(statement, account_id) for statement in get_statements(document))

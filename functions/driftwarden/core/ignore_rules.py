@@ -61,7 +61,7 @@ class FileRule:
         )
 
     def reaches_into(self, change: Change) -> bool:
-        """Return whether the rule names a value inside a change that is reported as a whole."""
+        """Return whether the rule's path leads into a changed value, such as one tag of a changed list."""
         # Two masked values look equal, so the presence of a recorded value counts too.
         return any(
             keep_ignored(change.state, live, change.path, [self.path]) is not change.state

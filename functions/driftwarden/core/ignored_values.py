@@ -1,4 +1,4 @@
-"""Keep the values that ignore rules name inside a larger change, such as one tag of a list."""
+"""Preserve ignored values, such as one tag, when the list or object that contains them is reverted."""
 
 from __future__ import annotations
 
@@ -11,9 +11,16 @@ _NAME_FIELDS: Final = ("Key", "key", "TagKey", "Name", "name", "Id", "id", "Sid"
 
 
 def keep_ignored(desired: Any, live: Any, path: Path, patterns: Iterable[Path]) -> Any:
-    """Return the `desired` value at `path`, with `live` values wherever a longer pattern matches.
+    """Return `desired` with the live values at the nested paths that ignore rules match.
 
     Either value may be ABSENT. A pattern selects list elements by name, by live position or with `*`.
+
+    Args:
+        desired: The value to write at `path`, or ABSENT.
+        live: The live value at `path`, or ABSENT.
+        path: Property path of both values.
+        patterns: Paths of ignore rules. Only those longer than `path` apply. A segment selects list elements
+            by name, by live position or with `*`.
     """
     for pattern in patterns:
         if len(pattern) > len(path) and all(p in ("*", s) for p, s in zip(pattern, path, strict=False)):

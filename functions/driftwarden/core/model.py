@@ -133,9 +133,9 @@ class ForeignResource(ResourceState):
 
 
 class OtherStacks:
-    """Looks up what the other stacks in a state bucket declare. This base class has no stacks.
+    """Lookup of the resources in the other stacks of a state bucket. This base class is empty.
 
-    The first call may read the whole bucket, so use it only for what the stack itself does not explain.
+    The first call may read the whole bucket, so check the stack's own resources first.
     """
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
@@ -248,7 +248,7 @@ ReadResult: TypeAlias = LiveResource | DeletedResource | UnsupportedResource | R
 
 
 class ChangeKind(StrEnum):
-    """What a live value differs from."""
+    """The category of a difference: drift from the baseline, a template mismatch or an added child."""
 
     PROPERTY = "property"
     """A property differs from its baseline."""

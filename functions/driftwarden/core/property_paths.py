@@ -26,7 +26,13 @@ def get_value(root: Any, path: Path) -> Any:
 
 
 def replace_value(root: Any, path: Path, value: Any) -> Any:
-    """Return a copy of `root` with `value` at a path of map keys. ABSENT removes the key."""
+    """Return a copy of `root` with one nested value replaced.
+
+    Args:
+        root: Nested maps. Branches outside `path` are shared with the result.
+        path: Map keys, without list indexes. Missing maps are created.
+        value: The new value. ABSENT removes the key.
+    """
     if not path:
         return value
     if not isinstance(root, Mapping):

@@ -68,9 +68,14 @@ def collect_stack_rows(
 def find_unwatched_buckets(
     clients: Clients, watched: Collection[str]
 ) -> Iterator[UnwatchedItem | UnreadableSource]:
-    """Yield the account's `cdkd-state-*` buckets that are not in `watched`.
+    """Find the `cdkd-state-*` buckets that no scan covers, using s3:ListAllMyBuckets.
 
-    If ListBuckets fails, yield one UnreadableSource instead.
+    Args:
+        clients: Clients for the account to search.
+        watched: Names of the configured state buckets.
+
+    Yields:
+        One item per bucket, or a single UnreadableSource if ListBuckets fails.
     """
     account = clients.account_id
     try:
@@ -88,9 +93,14 @@ def find_unwatched_buckets(
 def find_unwatched_accounts(
     clients: Clients, watched: Collection[str]
 ) -> Iterator[UnwatchedItem | UnreadableSource]:
-    """Yield the organization's active accounts whose ids are not in `watched`.
+    """Find the active accounts that no scan covers, using organizations:ListAccounts.
 
-    Yield nothing outside an organization, and one UnreadableSource if ListAccounts otherwise fails.
+    Args:
+        clients: Clients for an account that may list the organization.
+        watched: Ids of the configured accounts.
+
+    Yields:
+        One item per account, or a single UnreadableSource if the call fails. Nothing outside an organization.
     """
     try:
         pages = clients.get_paginator("organizations", "list_accounts").paginate()

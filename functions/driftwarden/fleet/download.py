@@ -25,6 +25,11 @@ def download_pages(report: FleetReport, reports: ReportSource, directory: Path) 
 
     Links are relative, so the directory can be moved or shared.
 
+    Args:
+        report: The stacks to include.
+        reports: Storage from which each stack's latest report is read.
+        directory: Destination, created if needed. Existing files are overwritten.
+
     Raises:
         PublishError: The reports could not be read.
         OSError: A file could not be written.

@@ -15,7 +15,12 @@ MAX_ROWS: Final = 2_000
 
 
 def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> bytes:
-    """Render a fleet report as UTF-8 HTML. `get_url` turns a row's `report_key` into a link."""
+    """Render a fleet report as UTF-8 HTML.
+
+    Args:
+        report: The report. Only its first `MAX_ROWS` stacks are listed.
+        get_url: Converts a row's `report_key` to a link.
+    """
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 

@@ -173,7 +173,13 @@ def build_row_from_report(last_report: ScanReport, *, now: datetime, owner: str 
 
 
 def build_unscanned_row(stack: StackId, problem: str, *, owner: str = "") -> StackRow:
-    """Build the row of a stack whose scan is missing. Like a failed scan, it has high severity."""
+    """Build the row of a stack whose scan is missing. Like a failed scan, it has high severity.
+
+    Args:
+        stack: The stack that has no scan result.
+        problem: The reason, shown in the report. It must already be redacted.
+        owner: The stack's owner; empty if unknown.
+    """
     return StackRow(
         account=stack.account,
         region=to_json_value(stack.region),

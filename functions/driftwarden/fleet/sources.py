@@ -185,7 +185,15 @@ def read_sources(path: Path) -> list[StateSource]:
 
 
 def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[StateSource]:
-    """Return one state source per role, from validated `[[fleets]]` and `[defaults]` tables."""
+    """Return one state source per role of a fleet.
+
+    Args:
+        fleet: One `[[fleets]]` table, with its TOML keys.
+        defaults: The `[defaults]` table.
+
+    Raises:
+        pydantic.ValidationError: A table is invalid.
+    """
     return [*_iter_fleet_sources(_ConfigFile.model_validate({"defaults": defaults, "fleets": [fleet]}))]
 
 

@@ -43,7 +43,15 @@ class AccountAccessTracker:
     corrupt_prefix: str
 
     def report_inaccessible(self, reason: str, now: datetime) -> None:
-        """Alert that the role cannot be assumed, at most once a day. `reason` must already be redacted."""
+        """Alert that the role cannot be assumed, at most once a day.
+
+        Args:
+            reason: The redacted sts:AssumeRole error.
+            now: Current time in UTC.
+
+        Raises:
+            PublishError: An S3 request or sns:Publish failed. The next scan tries again.
+        """
         key = build_account_key(self.role_arn)
         stored = get_versioned(self.bucket, key)
         if stored.body is not None:

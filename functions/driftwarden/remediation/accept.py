@@ -99,7 +99,11 @@ class AcceptPlan:
 
 
 def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
-    """Plan the state edits for all drifted resources of a stack. Makes no AWS requests."""
+    """Plan the state edits for all drifted resources of a stack. Makes no AWS requests.
+
+    Returns:
+        The input of `accept`. It contains unmasked live values, so never store it.
+    """
     findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
     acceptances = [
         _plan_acceptance(resource, stack_scan, findings[resource.record.logical_id])

@@ -237,7 +237,7 @@ class _BaselineMerger:
         return merged
 
     def _keeps_extra_keys(self, prop: PropertyContext, state: Any, *, keep_extra: bool) -> bool:
-        """Without an observed baseline, AWS may have added an extra key, except in a document."""
+        """Return whether to keep live-only keys. Without an observed baseline, they may be AWS defaults."""
         return keep_extra and not self._observed and not prop.literal and not is_policy(state)
 
     def _merge_list(self, prop: PropertyContext, state: list[Any], aws: Any, path: Path) -> list[Any]:
@@ -316,7 +316,7 @@ def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
 
 
 def _may_have_service_tags(prop: PropertyContext) -> bool:
-    """Service tags are preserved at the top level only. Nested tags are reverted in full."""
+    """Match top-level tags, among which those of AWS services are preserved. Nested tags revert in full."""
     return len(prop.path) == 1 and prop.is_resource_tags
 
 

@@ -144,7 +144,7 @@ class PlannedResource(_PlanEntry):
 
 
 class RefusedResource(_PlanEntry):
-    """A resource that has drifted, or may have, and is not reverted."""
+    """A resource that the plan cannot revert or could not compare, with the reason."""
 
     kind: RefusalKind
     reason: str

@@ -67,7 +67,12 @@ class ResolvedStep:
 
 
 def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
-    """Plan the revert of one stack."""
+    """Plan the revert of one stack from the result of `scan_with_details`.
+
+    Returns:
+        The redacted updates, optional removals and refusals, each sorted by logical id, with their risks and
+        execution order.
+    """
     scanner = stack_scan.scanner
     findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
     planned = [
@@ -246,7 +251,7 @@ class _ResourcePlanner:
         return blockers
 
     def _find_detached(self) -> dict[str, Blocker]:
-        """Block the lists that would get back an attachment which the stack never declared."""
+        """Find the lists in which a revert would restore an attachment that the stack never declared."""
         attached = drop_detached(self.record, self.baseline.values, self.live, self.context).baseline
         reason = (
             "would get back an element that cdkd captured but this stack does not declare; use --strict to "

@@ -164,7 +164,12 @@ def render_remaining_drift(findings: Iterable[Finding]) -> Iterator[StyledLine]:
 
 
 def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
-    """Report that there is nothing to `verb` (accept or revert), and warn if the scan was incomplete."""
+    """Report that there is nothing to remediate, and warn if the scan was incomplete.
+
+    Args:
+        report: The redacted scan results.
+        verb: `accept` or `revert`.
+    """
     if count := sum(len(finding.differences) for finding in report.findings):
         headline = f"Nothing to {verb} with these options. --strict also covers {count} other finding(s)."
         yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")

@@ -46,7 +46,12 @@ def list_handler_update_actions(resource_type: str) -> set[str]:
 
 
 def list_dependent_actions(resource_type: str, names: Collection[str] | None = None) -> set[str]:
-    """Return the `dependent_actions` of the named top-level properties, by default of all."""
+    """Return the IAM actions that a service checks or calls as the caller when properties are set.
+
+    Args:
+        resource_type: CloudFormation type name. A type without a service reader has no such actions.
+        names: Top-level property names. None selects all properties.
+    """
     spec = find_service_reader(resource_type)
     return {
         action

@@ -46,7 +46,7 @@ class ResourceEntry(JsonModel):
 
 
 class IdentifierEntry(ResourceEntry):
-    """Where to find a resource in AWS. An id built from a secret is masked and has no link."""
+    """A resource's physical id and console link. An id built from a secret is masked and has no link."""
 
     physical_id: str
     console_url: str = ""
@@ -175,7 +175,7 @@ class ToolInfo(JsonModel):
 
 
 class ScannerInfo(JsonModel):
-    """What a command needs in order to address the deployed scanner and repeat its scan.
+    """The deployment and settings of the scanner, from which the suggested CLI commands are built.
 
     `target` is the stack name for `driftwarden scan`. It is empty for the scanner of a fleet.
     """

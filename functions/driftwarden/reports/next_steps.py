@@ -42,7 +42,7 @@ class StackCommands:
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
-        """Address the state and the deployment that a stored scan used."""
+        """Create commands with the state bucket and deployment options of a stored scan."""
         ref, scanner = StackRef(document.stack, document.region), document.scanner
         options = list_state_options(ref, document.state, document.account)
         if scanner is None:
@@ -169,5 +169,10 @@ def _build_recreate_step(stack: str) -> NextStep:
 
 
 def format_deletion_advice(stack: str, resource_type: str) -> str:
-    """Return the steps for one deleted resource as a paragraph."""
+    """Return a paragraph that explains how to recover or recreate a deleted resource.
+
+    Args:
+        stack: Stack name, for the suggested cdkd commands.
+        resource_type: CloudFormation type name, which determines the recovery options.
+    """
     return " ".join(map(str, _iter_deletion_steps(stack, [resource_type])))

@@ -97,7 +97,12 @@ def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
 
 
 def format_mismatches(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
-    """List the template mismatches that do not count as drift."""
+    """List the template mismatches that do not count as drift.
+
+    Args:
+        report: The redacted results.
+        width: Terminal width in characters; 0 disables wrapping.
+    """
     findings = [f for f in report.findings if f.mismatches]
     if findings:
         yield StyledLine("  Template mismatches (use --strict to fail on them or revert them):", "warn")

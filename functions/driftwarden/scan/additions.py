@@ -47,7 +47,7 @@ _DELETED: Final = Severity(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Addition:
-    """One reported child.
+    """A finding about a policy or child resource that no stack declares.
 
     Attributes:
         change: The redacted finding.

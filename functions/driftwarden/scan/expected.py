@@ -25,7 +25,7 @@ from driftwarden.secrets import ResolvedBaseline
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExpectedState:
-    """What a resource is compared against. Contains secrets.
+    """The expected values of one resource. Contains secrets.
 
     Attributes:
         record: The resource's state with the expected values as its observed properties.
@@ -45,7 +45,7 @@ class ExpectedState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExpectedStateBuilder:
-    """Builds the expectation for one read of a resource. `resolve` resolves a record's references."""
+    """Builds the `ExpectedState` of one resource. `resolve` resolves a record's dynamic references."""
 
     live: Properties = field(repr=False)
     context: ComparisonContext
@@ -53,7 +53,12 @@ class ExpectedStateBuilder:
     strict: bool
 
     def build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
-        """Let accepted values override the template, and the template override the capture."""
+        """Compute the expected values: accepted values override the template, which overrides the capture.
+
+        Args:
+            record: The resource's state. Without observed properties, it is used unchanged.
+            baseline: `record.baseline` with dynamic references resolved.
+        """
         captured = ExpectedState(record=record, baseline=baseline)
         if record.observed is None:
             return captured
@@ -123,7 +128,16 @@ class ExpectedStateBuilder:
 def explain_expectation(
     record: ResourceState, differences: Sequence[Change], traces: Iterable[RuleTrace]
 ) -> list[RuleTrace]:
-    """Extend `traces` for the paths at which `ExpectedState.record` does not follow cdkd's capture."""
+    """Add `--why` explanations for the paths whose expected value is not the one that cdkd captured.
+
+    Args:
+        record: The `record` of an `ExpectedState`.
+        differences: The resource's reported changes, including template mismatches.
+        traces: Explanations from the comparison.
+
+    Returns:
+        The traces, with one for each accepted value and each value taken from the template.
+    """
     differing = [change.path for change in differences]
     rules = {
         path: "The live value differs from both the template and the value that cdkd captured."

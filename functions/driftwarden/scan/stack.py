@@ -127,7 +127,16 @@ def _scan_with_snapshots(
 def rescan_resource(
     scanner: ResourceScanner, record: ResourceState, settings: ScanSettings
 ) -> ResourceScanResult:
-    """Read one resource directly, and compare it as a scan of its stack does."""
+    """Read one resource directly, and compare it as a scan of its stack does.
+
+    Args:
+        scanner: The scanner of the resource's stack.
+        record: Selects the resource by logical id. The scanner's own state entry is compared.
+        settings: Only `compare_snapshot` is used; see `filter_finding` for the ignore rules.
+
+    Returns:
+        The result, which contains secrets.
+    """
     result = scanner.scan_resource(scanner.state.records[record.logical_id])
     return settings.compare_snapshot(scanner, [result])[0] if settings.compare_snapshot else result
 
@@ -140,7 +149,14 @@ def scan_with_details(
     progress: ProgressCallback | None = None,
     redactor: Redactor | None = None,
 ) -> list[StackScanDetails]:
-    """Scan like `scan_stacks`, and also return the data for remediation, which contains secrets."""
+    """Scan like `scan_stacks`, with the same arguments, and keep the data that remediation needs.
+
+    Returns:
+        One entry per state, in order. Its `report` is redacted, but its `results` contain secrets.
+
+    Raises:
+        ConfigurationError: The credentials do not work.
+    """
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
     scanners = _create_scanners(states, clients, resolver, settings)
@@ -180,7 +196,13 @@ def scan_single_resource(
 
 
 def build_unscanned_report(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
-    """Build a report that marks the selected resources as `notCompared` with `reason`."""
+    """Build a report that marks resources as `notCompared`, without calling AWS.
+
+    Args:
+        state: The stack that could not be scanned.
+        settings: Its `only` selects the resources, such as those of a failed shard.
+        reason: Shown for each resource. It must contain no secret.
+    """
     findings = [
         Finding(
             logical_id=record.logical_id,
@@ -303,7 +325,11 @@ def create_resource_scanner(
 
 
 def filter_finding(finding: Finding, state: StackState, settings: ScanSettings) -> Finding:
-    """Apply the ignore rules and the path selection to one finding."""
+    """Apply the ignore rules and the path selection to one finding.
+
+    Returns:
+        The finding with its matched and unselected changes moved to `ignored`.
+    """
     report = StackReport(ref=state.ref, findings=(finding,))
     (classified,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
     return settings.only.filter_finding(classified.findings[0])

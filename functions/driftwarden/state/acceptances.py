@@ -36,7 +36,7 @@ class AcceptanceEntry(StoredModel):
 
     @classmethod
     def from_acceptance(cls, acceptance: Acceptance, record: ResourceState) -> Self:
-        """Bind an acceptance to the resource's current declaration."""
+        """Create an entry that stays valid until the resource or its declared value changes."""
         return cls.model_validate(
             {
                 "path": acceptance.path,

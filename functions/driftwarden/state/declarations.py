@@ -34,7 +34,7 @@ _IDENTIFIER_SUFFIXES: Final = ("Arn", "ARN", "Id", "Name", "Url")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackDeclarations:
-    """What one version of a state file declares.
+    """The resources that one version of a state file declares, with credentials masked.
 
     Attributes:
         etag: Empty if the download failed, so that the next check retries it.

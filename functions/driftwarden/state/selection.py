@@ -127,7 +127,13 @@ def _suggest_stack(stacks: Sequence[StackRef], name: str) -> str:
 
 
 def suggest_names(name: str, names: Collection[str], fallback_label: str) -> str:
-    """Return a "Did you mean" sentence, or `fallback_label` and a few of `names` if none is similar."""
+    """Return a sentence that suggests up to three similar names, ignoring case.
+
+    Args:
+        name: The name that was not found.
+        names: The valid names.
+        fallback_label: Introduces a list of some valid names if none is similar.
+    """
     # Imported lazily: scheduled scans do not need it.
     import difflib
 

@@ -184,7 +184,12 @@ class StateStore:
         )
 
     def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
-        """Return a lazy lookup of all stacks but `ref`. Lookups share one listing until `refresh` is set."""
+        """Return a lookup of the other stacks' resources, which reads the bucket on first use.
+
+        Args:
+            ref: The stack to exclude.
+            refresh: List the bucket again. By default, all lookups share one listing.
+        """
         with self._bucket_lock:
             if refresh or self._ownership is None:
                 self._ownership = OwnershipIndex(self.bucket, self._keys)
@@ -241,7 +246,17 @@ class StateStore:
     def add_acceptances(
         self, state: StackState, added: Mapping[str, Sequence[Acceptance]], *, lock: StackLock
     ) -> None:
-        """Record acceptances by logical id. Their values must contain no secrets. Raises like `save`."""
+        """Record accepted values in the stack's acceptances object, with a conditional s3:PutObject.
+
+        Args:
+            state: The stack's current state.
+            added: Acceptances by logical id. Their values must contain no secrets.
+            lock: The stack's lock, which must be held.
+
+        Raises:
+            LockHeld: The lock was lost.
+            StateError: An S3 call failed, or the object was modified concurrently.
+        """
         lock.check(state.ref)
         save_acceptances(self.bucket, self._keys.build_acceptances_key(state.ref), state, added)
 

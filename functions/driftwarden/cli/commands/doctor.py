@@ -85,7 +85,7 @@ def _catch_errors(name: str, checks: Iterator[Check]) -> Iterator[Check]:
 
 
 def _build_failure(name: str, error: str) -> Check:
-    """Split an error message, whose last sentence says what to do."""
+    """Build a failed check from an error message, using its last sentence as the fix."""
     message, _, fix = error.rpartition(". ")
     return Check("fail", name, f"{message}." if message else error, fix if message else "Correct this error.")
 
@@ -150,7 +150,10 @@ def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Che
 
 
 def _check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
-    """Include nested stacks with a recent report. Older reports belong to nested stacks that were removed."""
+    """Check the last scan of each listed stack and its nested stacks.
+
+    A nested stack without a recent report is assumed to have been removed.
+    """
     listed = {scanner.stack_id: scanner for scanner in scanners}
     nested = {
         stack: scanner
@@ -192,7 +195,7 @@ def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int
 
 
 def _check_permissions(name: str, report: ScanReport, command: str) -> Check:
-    """Use the denials in the last scan, which reflect SCPs, boundaries and resource policies too."""
+    """Check the last scan for denied reads, which reflect SCPs, boundaries and resource policies too."""
     denied = [entry for entry in report.reasons if _DENIAL.search(entry.reason)]
     if not denied:
         return Check("ok", name, "No read was denied in the last scan.")

@@ -165,7 +165,7 @@ def _suggest_next_steps(
 
 
 def _explain_clean_result(finding: Finding, history: FindingHistory | None) -> str:
-    """Say that no action is needed only if the scanner, which may see more, agrees."""
+    """Return the advice for a clean resource, which may still have an open finding in the history."""
     if history is None or not history.updated_at:
         return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
     if any(tracked.logical_id == finding.logical_id for tracked in history.open_findings):

@@ -17,9 +17,12 @@ NormalizedTags = dict[str, tuple[Any, Any]]
 
 
 def normalize_tags(value: Any) -> NormalizedTags | None:
-    """Return the tags by key, or None if the value is not a tag list or tag map.
+    """Convert a tag list or tag map to one comparable form.
 
     A property named `Tags` can also contain conditions on tags, which may repeat a key.
+
+    Returns:
+        `{key: (value, extra fields)}`, or None if the value has another shape or repeats a key.
     """
     if isinstance(value, Mapping):
         if any(isinstance(text, Mapping | list) for text in value.values()):

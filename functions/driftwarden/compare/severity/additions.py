@@ -28,7 +28,13 @@ _ACCOUNT: Final = re.compile(r"(?:arn:[^:]+:[^:]+:[^:]*:)?(\d{12})(?::|$)")
 
 
 def classify_addition(collection: ChildCollection, child: Child, account: str) -> Severity:
-    """Return the severity of a child that was added to a resource in `account`."""
+    """Return the severity of a policy or child resource that no stack declares.
+
+    Args:
+        collection: The kind of child. Its severity applies unless access is public or cross-account.
+        child: An item of the service's list response, or a policy document or statement.
+        account: The parent's account id.
+    """
     if "Statement" in child or "Effect" in child:
         if any(map(is_public, extract_statements(child))):
             policy_type = next((declaration.resource_type for declaration in collection.declared_by), "")

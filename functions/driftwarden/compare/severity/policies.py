@@ -194,7 +194,10 @@ def _covers_conditions(wide: Any, narrow: Any) -> bool:
 
 
 def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
-    """Each extra value widens a positive operator, but narrows a negated one such as StringNotEquals."""
+    """Return whether the `wide` condition values match every request that the `narrow` ones do.
+
+    Each extra value widens a positive operator, but narrows a negated one such as StringNotEquals.
+    """
     wide_values, narrow_values = _to_string_set(wide), _to_string_set(narrow)
     return wide_values <= narrow_values if "not" in operator.lower() else narrow_values <= wide_values
 

@@ -27,7 +27,13 @@ _UNLIMITED_BY_DEFAULT: Final = re.compile(r"^Retention(?:In)?Days$|Expiration|De
 
 
 def classify_update(record: ResourceState, path: Path, live: Any, desired: Any) -> list[Severity]:
-    """Apply the severity rules to an update from `live` to `desired`, either of which may be ABSENT.
+    """Apply the severity rules to a planned update.
+
+    Args:
+        record: The resource's state.
+        path: Property path of the value to write.
+        live: The value before the update, or ABSENT.
+        desired: The value after the update, or ABSENT.
 
     Returns:
         The distinct severities above low. Rules that match any change in either direction are skipped,

@@ -41,7 +41,14 @@ def get_autoscaled_paths(record: ResourceState, context: ComparisonContext) -> t
 def is_element_scaled(
     record: ResourceState, context: ComparisonContext, pattern: SchemaPath, element: Any
 ) -> bool:
-    """Return whether a scaling resource controls the number at `pattern` in this list element."""
+    """Return whether auto scaling controls a number in one list element, such as an index's capacity.
+
+    Args:
+        record: The resource's state.
+        context: Supplies the scaling resources.
+        pattern: Schema path of the number, with `*` for the list index.
+        element: The list element that contains the number.
+    """
     return any(_find_ranges(record, context, pattern, element))
 
 

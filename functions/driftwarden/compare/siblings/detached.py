@@ -1,4 +1,4 @@
-"""Stop expecting attachments that a deploy captured by chance and that were removed afterwards.
+"""Remove from the baseline the undeclared attachments that cdkd captured and that no longer exist.
 
 cdkd captures every rule or policy on a resource, including those of other stacks and those added by hand.
 Restoring one that the stack does not declare would grant access that its owner revoked.
@@ -25,9 +25,18 @@ from driftwarden.resources.spec.siblings import list_or_empty
 def drop_detached(
     record: ResourceState, baseline: Properties, live: Properties, context: ComparisonContext
 ) -> ResourceState:
-    """Return `record` without such elements in its capture, or `record` itself if there are none.
+    """Remove the captured rules and policies that the stack does not declare and AWS no longer has.
 
-    `baseline` is the capture with references resolved. Declared and accepted lists are left as they are.
+    Declared and accepted lists are left as they are.
+
+    Args:
+        record: The resource's state.
+        baseline: Its observed properties with dynamic references resolved.
+        live: Properties read from AWS.
+        context: The stack, whose other resources may declare an element.
+
+    Returns:
+        A copy with reduced observed properties, or `record` itself if nothing was removed.
     """
     accepted = [acceptance.path for acceptance in record.acceptances]
     for path in get_type_rules(record.resource_type).detachable:
@@ -62,7 +71,10 @@ def _find_detached(
 
 
 def _is_same_element(differ: ResourceDiffer, prop: PropertyContext, captured: Any, actual: Any) -> bool:
-    """An edited element is still attached: a revert must restore it, not delete it as an addition."""
+    """Return whether two elements are the same attachment, even if it was edited.
+
+    A revert must restore an edited element, not delete it as an addition.
+    """
     if isinstance(kind := prop.declared_kind, KeyedList):
         return all(get_path(captured, key) == get_path(actual, key) for key in kind.key_fields)
     if isinstance(captured, Mapping) and isinstance(actual, Mapping):

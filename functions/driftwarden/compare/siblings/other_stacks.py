@@ -63,7 +63,13 @@ def list_shared_properties(differ: ResourceDiffer, paths: Iterable[Path]) -> lis
 def find_foreign_attachments(
     record: ResourceState, name: str, other_stacks: OtherStacks
 ) -> list[ForeignResource]:
-    """Return the resources of other stacks that name `record` and can add to one property or collection."""
+    """Return the resources of other stacks that can attach rules, policies or children to a resource.
+
+    Args:
+        record: The target. Only resources whose properties refer to it are returned.
+        name: Its top-level property or child collection, such as `SecurityGroupIngress`.
+        other_stacks: The stacks to search. The first lookup may read the whole state bucket.
+    """
     recorder = _TypeRecorder()
     for pattern, find_owned in get_type_rules(record.resource_type).owned_by.items():
         if pattern[0] == name:
@@ -95,7 +101,10 @@ class _TypeRecorder:
 
 
 class SharedProperty:
-    """One property of a resource that other stacks can add to. Methods take all of its properties."""
+    """A property that other stacks can add to, such as the ingress rules of a security group.
+
+    The `baseline`, `live` and `desired` arguments of its methods hold all properties of the resource.
+    """
 
     def __init__(self, differ: ResourceDiffer, prop: PropertyContext) -> None:
         self.prop = prop
@@ -121,7 +130,7 @@ class SharedProperty:
         ]
 
     def exclude(self, baseline: Properties, live: Properties) -> tuple[Properties, Properties]:
-        """Return both sides without what other stacks declare. A deploy may have captured it too."""
+        """Return the baseline and live properties without the values that other stacks declare."""
         state, aws = self._get(baseline), self._get(live)
         stacks = self._stacks.values()
         if not (isinstance(state, list) or isinstance(aws, list)):

@@ -24,8 +24,18 @@ def remove_sibling_values(
     """Return the live value without the parts that sibling resources manage.
 
     List elements that the baseline also contains are kept. A sibling-managed scalar or object is replaced by
-    the baseline's value. If nothing is removed, the `aws` object itself is returned. `matches` checks a live
-    value against a template value.
+    the baseline's value.
+
+    Args:
+        record: The resource's state.
+        context: Supplies the sibling resources.
+        prop: The property that the values belong to.
+        state: The baseline value.
+        aws: The live value.
+        matches: Called with (property, template value, live value) to test equivalence.
+
+    Returns:
+        The reduced value, or the `aws` object itself if nothing was removed.
     """
     owner = prop.rules.owned_by.get(prop.pattern)
     if owner is None:

@@ -11,7 +11,11 @@ def format_timestamp(value: datetime) -> str:
 
 
 def parse_timestamp(text: str) -> datetime:
-    """Parse an ISO 8601 timestamp such as `2025-01-31T08:15:00Z`."""
+    """Parse an ISO 8601 timestamp such as `2025-01-31T08:15:00Z`.
+
+    Raises:
+        ValueError: The text is not ISO 8601.
+    """
     return datetime.fromisoformat(text)
 
 

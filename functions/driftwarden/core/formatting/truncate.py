@@ -15,7 +15,11 @@ _CONTEXT_LENGTH: Final = 20
 
 
 def shorten(text: str, limit: int) -> str:
-    """Escape control characters and truncate to `limit` characters, appending the length if truncated."""
+    """Escape control characters and truncate to `limit` characters.
+
+    Returns:
+        The escaped text. Truncated text gets a suffix such as `... (1,234 characters)`, beyond `limit`.
+    """
     escaped = escape_controls(text[: 2 * limit])
     if len(text) <= limit and len(escaped) <= limit:
         return escaped

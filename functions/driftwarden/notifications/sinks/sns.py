@@ -71,7 +71,12 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_to
 
 
 def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
-    """Return a valid SNS topic name for an owner. A hash suffix keeps sanitized names unique."""
+    """Return the name of an owner's SNS topic.
+
+    Args:
+        owner_topic_prefix: `{deployment}-alerts-`.
+        owner: Any text. If it must be shortened or sanitized, a hash suffix keeps the name unique.
+    """
     name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_MAX_OWNER_LENGTH]
     return f"{owner_topic_prefix}{name}" + (
         "" if name == owner else f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}"

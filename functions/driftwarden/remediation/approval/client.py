@@ -96,6 +96,11 @@ class ApprovalClient:
     def request(self, stack: str, region: str, reason: str) -> dict[str, Any]:
         """Start the `revert` state machine and wait for the plan.
 
+        Args:
+            stack: Name of a stack that allows reverts.
+            region: Region of the stack, which may differ from the deployment's.
+            reason: Justification, shown to approvers and stored in the audit record.
+
         Returns:
             The planner's response, including `outcome`, `planId` and resource counts.
 

@@ -74,6 +74,11 @@ class ApproverPolicy:
     ) -> tuple[CallerIdentity, list[CallerIdentity]]:
         """Look up a run's requester and approvers in CloudTrail and check them against this policy.
 
+        Args:
+            run: The `run` execution. Its input names the requester's `revert` execution.
+            decision: The approval, which names the approvers' `decide` executions.
+            verifier: Confirms each execution with states:DescribeExecution.
+
         Returns:
             The requester and the list of approvers.
 

@@ -9,7 +9,7 @@ from driftwarden.reports.storage.keys import encode_segment
 
 
 def build_plan_key(ref: StackRef, plan_id: str) -> str:
-    """Return the key of a plan. Plans are immutable."""
+    """Return `plans/{stack}/{region}/{planId}.json`. Plans are immutable."""
     return f"plans/{_build_stack_path(ref)}/{encode_segment(plan_id)}.json"
 
 
@@ -67,7 +67,7 @@ def build_request_name(execution: str) -> str:
 
 
 def build_run_name(plan_id: str, number: int) -> str:
-    """Return a run's execution name. It is deterministic, so that a run cannot be started twice."""
+    """Return the execution name `{planId}-{number}`, which Step Functions accepts only once."""
     return f"{plan_id}-{number}"
 
 

@@ -87,7 +87,16 @@ class GateNotification(Alert):
 def build_approval_notification(
     approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
 ) -> Alert:
-    """Build the notification that requests approval of a plan. It never includes the task token."""
+    """Build the notification that requests approval of a plan. It never includes the task token.
+
+    Args:
+        approval: The pending request, with its requester, reason and deadline.
+        plan: The redacted plan.
+        links: Locations of the stored plan and the state machines.
+
+    Returns:
+        An `approvalRequested` alert that fits in an SNS message. See `count_hidden_warnings`.
+    """
     return _build_request_notification(approval, plan, links, "approvalRequested", "to approve")
 
 

@@ -192,7 +192,7 @@ class _ResourceCheck:
         return _MissingGrant(self.scan.scanner.resolver.redactor.redact_text(fix), certain) if lines else None
 
     def _diff(self, actions: set[str], roles: set[str]) -> Iterator[tuple[str, set[str]]]:
-        """Yield each setting with the values that it lacks."""
+        """Yield each deployment setting with the values to add to it."""
         grants = self.grants
         missing = grants.find_missing(actions | {PASS_ROLE} if roles else actions)
         yield "extra_write_actions", missing

@@ -188,7 +188,13 @@ def _is_compatible(selection: ApprovedSelection, decision: Decision) -> bool:
 def matches_approved_selection(
     decision: Decision, plan: PlanDocument, execution_input: Mapping[str, Any]
 ) -> bool:
-    """Return whether the decision lists exactly what the execution input selects from the plan."""
+    """Return whether the decision lists exactly what the execution input selects from the plan.
+
+    Args:
+        decision: The stored approval, which may have been tampered with.
+        plan: The plan that it approves.
+        execution_input: Parsed input of the `decide` execution. An invalid selection gives False.
+    """
     selection = ApprovedSelection.from_input(execution_input)
     try:
         return selection is not None and resolve_selection(plan.plan, selection) == (

@@ -91,7 +91,12 @@ def is_same_selection(left: Iterable[SelectionEntry], right: Iterable[SelectionE
 
 
 def covers_path(entry: SelectionEntry, change_path: str) -> bool:
-    """Return whether the entry selects the path, one of its ancestors, or the whole resource."""
+    """Return whether the entry selects the path, one of its ancestors, or the whole resource.
+
+    Args:
+        entry: A logical id, or selected paths of a resource. The caller must match the logical id.
+        change_path: A path as plans show it, such as `Tags[0].Value`.
+    """
     if isinstance(entry, str):
         return True
     return any(

@@ -87,7 +87,7 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
 
 
 def _iter_shorter_forms(grants: Grants) -> Iterator[Grants]:
-    """Yield the grants, then ever wider forms of them. Resource ARNs are given up last."""
+    """Yield the grants, then shorter and broader versions. Resource ARNs are replaced by wildcards last."""
     yield grants
     unscoped = [action for action, arns in grants.items() if WILDCARD in arns]
     # Reads first, then the writes of the services other than IAM.

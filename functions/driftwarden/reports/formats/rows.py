@@ -170,7 +170,13 @@ class ReportView:
 
     @classmethod
     def from_stack_report(cls, report: StackReport, account: str, finished: datetime) -> ReportView:
-        """Create a view of comparison results, which must already be redacted."""
+        """Create a view of comparison results that were not stored as a scan report.
+
+        Args:
+            report: The results, which must already be redacted.
+            account: The stack's account id.
+            finished: End of the scan in UTC.
+        """
         key = report.origin.key if report.origin else ""
         commands = StackCommands(report.ref, list_state_options(report.ref, report.origin, account))
         return cls(build_stack_object(report), account, finished, key, commands=commands)
@@ -203,7 +209,13 @@ class ReportView:
 
 
 def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
-    """Return a stable 32-digit hexadecimal id for a finding, or for the stack if `logical_id` is empty."""
+    """Return a finding's id: 32 hexadecimal digits that are the same in every scan, format and sink.
+
+    Args:
+        stack: The finding's account, region and stack.
+        logical_id: The resource. If empty, the id identifies the stack.
+        path: Dotted property path; empty for the whole resource.
+    """
     parts = "\0".join((stack.account, stack.region, stack.name, logical_id, path))
     return hashlib.sha256(parts.encode("utf-8", "replace")).hexdigest()[:32]
 

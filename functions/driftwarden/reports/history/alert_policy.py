@@ -141,7 +141,16 @@ def track_deferral(history: FindingHistory, changes: AlertableChanges, *, is_par
 
 
 def mark_sending(history: FindingHistory, changes: AlertableChanges, sender: str) -> FindingHistory:
-    """Return the history to save before publishing. `sender` is the id of the scan or fleet run."""
+    """Mark findings as about to be alerted, so that the alert is repeated if the sender crashes.
+
+    Args:
+        history: The current finding history.
+        changes: The findings in the alert.
+        sender: Id of the scan or fleet run. Pass it to `mark_sent` too.
+
+    Returns:
+        An updated copy, which the caller must save before it publishes.
+    """
     affected = (*changes.listed, *changes.over, *changes.deferred, *changes.unscanned)
     keys = {finding.key for finding in affected if _find_difference(finding)}
     findings = [

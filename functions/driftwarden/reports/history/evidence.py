@@ -1,4 +1,4 @@
-"""Decides why a finding is missing from a scan. Without evidence that it ended, it stays open."""
+"""Determines why a scan no longer reports a finding. A finding closes only if the scan confirms it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _DIGEST_LENGTH: Final = 6
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScanInputs:
-    """What a scan compared against. It is not redacted, so it must not be stored.
+    """The state and settings that a scan used. They are not redacted, so they must not be stored.
 
     Attributes:
         records: The stack's resources by logical id.
@@ -56,7 +56,7 @@ class ScanInputs:
 
 
 class ScanEvidence:
-    """What one scan proves about tracked findings."""
+    """A scan's report and inputs, used to decide whether and why a tracked finding closed."""
 
     def __init__(self, document: ScanReport, inputs: ScanInputs | None = None) -> None:
         self.document = document
@@ -97,7 +97,7 @@ class ScanEvidence:
         return cause is None
 
     def is_in_scope(self, finding: TrackedFinding) -> bool:
-        """Return whether this scan's alert may speak for a finding."""
+        """Return whether this scan covered an open finding, or confirmed that a closed one is absent."""
         if not finding.is_open:
             # An end that was not alerted at once must still hold.
             lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
@@ -109,7 +109,7 @@ class ScanEvidence:
         )
 
     def get_expectation(self, logical_id: str, path: str) -> Expectation | None:
-        """Return digests of what defines the expected value at a path, or None without a state record."""
+        """Return digests of the sources of a path's expected value, or None for an unknown resource."""
         if (record := self.inputs.records.get(logical_id)) is None:
             return None
         declared = _get_declared(record, path)

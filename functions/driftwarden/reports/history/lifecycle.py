@@ -81,7 +81,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
 
 
 def _is_destroyed(history: FindingHistory, document: ScanReport) -> bool:
-    """Return whether the state is gone from where it was last read. A wrong name or prefix does not count."""
+    """Return whether the state was deleted from its last known key. A wrong name or prefix does not count."""
     error = document.error
     if error and error.error_class == StateNotFound.__name__:
         return bool(history.state_uri) and history.state_uri in error.message

@@ -52,7 +52,9 @@ _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
 
 class Expectation(LenientModel):
-    """Digests of what defined a finding's expected value when it was last reported. Empty means absent.
+    """Digests of the sources of a finding's expected value, as of the last scan that reported it.
+
+    When the finding disappears, the digest that changed shows why. An empty digest means no value.
 
     Attributes:
         resource: The physical id.
@@ -73,7 +75,7 @@ class Expectation(LenientModel):
 
 
 class AlertedStatus(LenientModel):
-    """What the last alert said about an open finding. `flapping` means that it announced suppression."""
+    """An open finding's status in its last alert. `flapping` means that the alert announced suppression."""
 
     level: SeverityLevel
     digest: _Digest

@@ -51,9 +51,15 @@ def update_history(
     stored: VersionedHistory,
     update: Callable[[FindingHistory], FindingHistory],
 ) -> VersionedHistory:
-    """Save `update(stored.history)`. After a write conflict, reload the history and apply `update` again.
+    """Update a stack's finding history with a conditional s3:PutObject.
 
     A corrupt object is copied first, and the new history gets a notice about it.
+
+    Args:
+        bucket: The reports bucket.
+        stack: The stack that the history belongs to.
+        stored: The result of `load_history` or of an earlier update.
+        update: Returns the new history. After a write conflict, it is called again on the reloaded one.
 
     Returns:
         The saved history and its ETag.

@@ -34,7 +34,13 @@ def get_versioned(reports: ReportSource, key: str) -> VersionedObject:
 
 
 def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> str | None:
-    """Write a JSON object if it still has the given ETag (or does not exist, for None).
+    """Write an object with a conditional s3:PutObject.
+
+    Args:
+        bucket: The reports bucket.
+        key: Object key.
+        body: UTF-8 JSON.
+        etag: Sent as `If-Match`. None requires that the object does not exist (`If-None-Match`).
 
     Returns:
         The new ETag, or None if another writer created, changed or deleted the object first.
@@ -57,7 +63,12 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
 
 
 def delete_if_unchanged(bucket: ReportBucket, key: str, etag: str | None) -> bool:
-    """Delete an object if it still has the given ETag (or unconditionally, for None).
+    """Delete an object with a conditional s3:DeleteObject.
+
+    Args:
+        bucket: The reports bucket.
+        key: Object key.
+        etag: Sent as `If-Match`. None deletes unconditionally.
 
     Returns:
         False if the precondition failed or S3 reported the object as missing.

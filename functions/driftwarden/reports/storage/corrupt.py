@@ -9,7 +9,13 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 
 def preserve_corrupt(bucket: ReportBucket, key: str, body: bytes, prefix: str) -> str:
-    """Copy the body of the corrupt object at `key` to a key under `prefix`.
+    """Save a copy of a corrupt object with s3:PutObject, before the caller replaces it.
+
+    Args:
+        bucket: The reports bucket.
+        key: Key of the corrupt object.
+        body: Its content.
+        prefix: Key prefix of the copy, ending in a slash. See `build_corrupt_prefix`.
 
     Returns:
         A message for the alert. It is the same for the same body, and never quotes it.

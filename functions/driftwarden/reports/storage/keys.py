@@ -21,7 +21,10 @@ _STACK_PATH_SEGMENTS: Final = 3
 def build_report_key(stack: StackId, finished_at: str, scan_id: str) -> str:
     """Return `reports/{account}/{region}/{stack}/{yyyy}/{mm}/{dd}/{utcTimestamp}-{scanId}.json`.
 
-    `finished_at` is `2025-01-31T08:15:00Z`; the key's timestamp is `20250131T081500Z`.
+    Args:
+        stack: The scanned stack.
+        finished_at: End of the scan. `2025-01-31T08:15:00Z` becomes `20250131T081500Z` in the key.
+        scan_id: Id of the scan; percent-encoded in the key.
     """
     day = finished_at[:10].replace("-", "/")
     timestamp = finished_at.replace("-", "").replace(":", "")

@@ -56,7 +56,14 @@ class ReportBucket:
         )
 
     def store(self, document: ScanReport, page: bytes | None = None) -> ReportLocation:
-        """Upload the JSON report and the optional HTML page concurrently; return the report's location."""
+        """Upload a report under `reports/`, and concurrently its optional HTML `page` under `pages/`.
+
+        Returns:
+            The location of the JSON report.
+
+        Raises:
+            PublishError: s3:PutObject failed. The other object may have been stored.
+        """
         key = build_report_key(document.stack_id, document.finished_at, document.scan_id)
         with ThreadPoolExecutor(1) as pool:
             page_upload = (

@@ -113,7 +113,12 @@ def release_lease(
 ) -> None:
     """Release the lease unless another scan has taken it over.
 
-    `notices` that could not be saved in the history are left in an expired lease for the next scan.
+    Args:
+        bucket: The reports bucket.
+        stack: The scanned stack.
+        lease: The result of `acquire_lease`.
+        notices: Notices that could not be saved in the history. They are left in an expired lease for the
+            next scan.
 
     Raises:
         PublishError: An S3 request failed.

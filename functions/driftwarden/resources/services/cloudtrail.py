@@ -19,7 +19,7 @@ _INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"
 
 
 def _convert_basic_selectors(response: Mapping[str, Any]) -> Any:
-    """A trail has either basic or advanced selectors."""
+    """Return the basic event selectors, or ABSENT if the trail uses advanced ones instead."""
     return ABSENT if response.get("AdvancedEventSelectors") else response.get("EventSelectors") or []
 
 

@@ -38,7 +38,7 @@ def _get_log_group_arn(context: ResourceRead) -> Any:
 
 
 def _was_never_protected(context: ResourceRead) -> bool:
-    """A log group shows the status of its data protection if it has, or ever had, a policy."""
+    """Detect a log group that never had a data protection policy: it has no `dataProtectionStatus`."""
     return context.get("main.dataProtectionStatus") is ABSENT
 
 

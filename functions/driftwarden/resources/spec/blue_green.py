@@ -54,7 +54,7 @@ def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
 
 
 def resolve_forward_action(value: ControlledValue) -> Any:
-    """Expect a listener or rule action's live targets if a deployment can have shifted traffic to them."""
+    """Return the expected listener action, updated with any blue/green shift between its target groups."""
     before, after = _list_targets(value.expected), _list_targets(value.actual)
     if not before or all(str(get_path(target, "Weight")) == "0" for target in after):
         return value.expected
@@ -87,7 +87,10 @@ def is_other_group_of_pair(value: ControlledValue) -> bool:
 
 
 def _is_routed(record: ResourceState, pair: TargetGroupPair) -> bool:
-    """CodeDeploy names a listener and also rewrites its rules. ECS may name a listener's default rule."""
+    """Return whether the listener or rule switches between the pair's target groups.
+
+    CodeDeploy names a listener and also rewrites its rules. ECS may name a listener's default rule.
+    """
     rule_prefix = record.physical_id.replace(":listener/", ":listener-rule/") + "/"
     return any(
         route in (record.physical_id, record.properties.get("ListenerArn"))

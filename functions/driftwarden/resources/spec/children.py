@@ -147,7 +147,12 @@ class ChildCollection:
         return () if isinstance(self.removal, str) else self.removal.writes
 
     def identify(self, child: Child, key: str | Callable[[Child], str] = "") -> str:
-        """Return the child's identity, or its value for another `key`."""
+        """Return the string that identifies a child within its parent, or "" if it needs none.
+
+        Args:
+            child: An item of the service's list response.
+            key: A field name or function to use instead of `identity`.
+        """
         key = key or self.identity
         return key(child) if callable(key) else str(child[key]) if key else ""
 

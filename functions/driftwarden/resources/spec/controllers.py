@@ -35,7 +35,7 @@ class ControlledValue:
 
     @property
     def all_stacks(self) -> SiblingLookup:
-        """This stack, then the others."""
+        """A lookup that searches this stack first and then the other stacks."""
         return ChainedLookup(self.stack, self.other_stacks)
 
     def is_enabled(self, path: str) -> bool:
@@ -54,7 +54,7 @@ def get_setting(record: ResourceState, path: str) -> Any:
 
 
 def accept_if(can_produce: Callable[[ControlledValue], bool]) -> Controller:
-    """Build a rule that expects the live value whenever the controller can have produced it."""
+    """Build a `controlled_by` rule under which a changed value is not drift if `can_produce` is true."""
 
     def resolve(value: ControlledValue) -> Any:
         changed = value.actual is not ABSENT and value.actual != value.expected

@@ -27,7 +27,7 @@ def _load_body(properties: Properties) -> Any:
 
 
 def explain_unreadable_definition(properties: Properties) -> str:
-    """Return why the children of the definition are unknown, or "" if the functions below can be used."""
+    """Return why the API's OpenAPI definition cannot be inspected, or "" if it can."""
     if properties.get("BodyS3Location"):
         cause = "is in S3, which scans do not read"
     elif not isinstance(_load_body(properties), Mapping):

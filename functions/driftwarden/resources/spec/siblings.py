@@ -69,7 +69,13 @@ def collect_identifiers(record: ResourceState, *properties: str) -> frozenset[st
 
 
 def refers_to(value: Any, record: ResourceState, *properties: str) -> bool:
-    """Return whether `value` names the resource by physical id, ARN or one of `properties`."""
+    """Return whether a value identifies a resource.
+
+    Args:
+        value: A property value of another resource. Its last `/` segment is tried too.
+        record: The resource, which matches by physical id or ARN.
+        *properties: Its properties that also identify it, such as `RoleName`.
+    """
     identifiers = collect_identifiers(record, *properties)
     return isinstance(value, str) and (value in identifiers or value.rsplit("/", 1)[-1] in identifiers)
 

@@ -85,5 +85,5 @@ class RevertWarning:
     loses_data: bool = False
 
     def is_triggered_by(self, desired: Any, live: Any) -> bool:
-        """Return whether the change causes the consequence, and the live value does not have it already."""
+        """Return whether writing `desired` meets the condition and keeping `live` does not."""
         return self.when is always or (self.when(desired, live) and not self.when(live, live))

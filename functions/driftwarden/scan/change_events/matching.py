@@ -39,6 +39,11 @@ def match_writes(
 
     Matching is by name. A false match only causes an extra scan.
 
+    Args:
+        record: A CloudTrail record, as in the `detail` of an EventBridge event.
+        stacks: The resource indexes of the watched stacks.
+        principals: Identifies the writes of deployments and reverts.
+
     Returns:
         An `(index, write)` pair per resource; none for reads, failed calls and Driftwarden's own reverts.
     """

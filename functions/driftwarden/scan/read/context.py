@@ -70,7 +70,14 @@ class ReadAccess:
         self.rate_limiter.wait(service, operation, region, throttled, sleep=self.scheduler.sleep)
 
     def request(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
-        """Send one request and return the parsed response. botocore errors propagate."""
+        """Send one rate-limited request and return the parsed response. botocore errors propagate.
+
+        Args:
+            service: boto3 service name.
+            operation: API name, such as `GetQueueAttributes`.
+            params: Request parameters, with placeholders already filled.
+            region: Region of the endpoint.
+        """
         self.wait_for_quota(service, operation, region)
         return getattr(self.clients.retrying_client(service, region), xform_name(operation))(**params)
 
@@ -84,7 +91,12 @@ class ReadAccess:
     ) -> Iterator[Mapping[str, Any]]:
         """Yield response pages lazily. botocore errors propagate.
 
-        `tokens` names the request and response token fields of an operation that has no botocore paginator.
+        Args:
+            service: boto3 service name.
+            operation: API name, such as `ListRolePolicies`.
+            params: Parameters of the first request.
+            region: Region of the endpoint.
+            tokens: The (request, response) token fields of an operation that has no botocore paginator.
         """
         if tokens:
             paginator = _create_paginator(self.clients.retrying_client(service, region), operation, *tokens)

@@ -26,7 +26,7 @@ from driftwarden.secrets.credentials import mask_credentials
 
 
 def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSnapshot:
-    """Describe the encoder's resource as the state has it, trusting the whole capture."""
+    """Summarize the template and captured values of `encoder.record`, to detect the next deploy."""
     record = encoder.record
     sources = {name for names in _get_derivations(record).values() for name in names}
     # A digest of a password could be guessed offline. Sources, such as code, must show every change.
@@ -72,7 +72,7 @@ def select_paths(values: Properties, paths: Sequence[Path]) -> dict[str, Any]:
 
 
 class DeploymentChange:
-    """The step from the deployment that a snapshot describes to the current one, for one resource."""
+    """The difference between a resource's deployment in the snapshot and its current deployment."""
 
     def __init__(
         self,
@@ -97,7 +97,10 @@ class DeploymentChange:
     def apply(
         self, context: ComparisonContext, contradicted: Sequence[Path]
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        """Return what remains valid after the deploy. The template decides at the `contradicted` paths."""
+        """Return the snapshot data that is still valid after the deploy.
+
+        At the `contradicted` paths, the template supplies the expected value instead.
+        """
         absorbed = self._find_absorbed(context, contradicted)
         observed = self._new.observed
         for path, value in absorbed.items():

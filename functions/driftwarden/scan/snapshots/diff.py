@@ -125,7 +125,7 @@ class SnapshotDiffer:
 
 
 def _discard_outdated(snapshot: ResourceSnapshot, record: ResourceState) -> ResourceSnapshot:
-    """After an upgrade, readers may convert differently. Keep only open findings and unconverted fields."""
+    """Keep only open findings and unconverted fields after an upgrade, which may change the converters."""
     if snapshot.tool_version == __version__:
         return snapshot
     unconverted = select_reader(record).non_schema_fields if snapshot.deployment else {}

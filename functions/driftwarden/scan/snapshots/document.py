@@ -13,7 +13,7 @@ StoredPath: TypeAlias = Annotated[tuple[str | int, ...], Field(min_length=1)]
 
 
 class DeploymentSnapshot(LenientModel):
-    """What the state said about a resource, for comparison with the state after the next deploy.
+    """A summary of a resource's state entry, for comparison with the entry after the next deploy.
 
     Attributes:
         identity: Digest of the physical id and the create-only properties. It changes on replacement.

@@ -40,7 +40,15 @@ class SnapshotReader:
     def compare(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
     ) -> Sequence[ResourceScanResult]:
-        """Add the changes since the stack's snapshot. Raises PublishError if s3:GetObject fails."""
+        """Compare a stack's scan results with its stored snapshot.
+
+        Returns:
+            The results in order, with the changes since the snapshot. Unchanged if there is no usable
+            snapshot; `warn` is then called.
+
+        Raises:
+            PublishError: s3:GetObject failed.
+        """
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         key = build_snapshot_key(stack)
         stored = self.bucket.get(key)

@@ -60,7 +60,12 @@ class SnapshotStore:
     def compare(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
     ) -> Sequence[ResourceScanResult]:
-        """Add the changes since the stored snapshot. If S3 or KMS fails, set `problem` instead."""
+        """Compare a stack's scan results with its stored snapshot, and prepare the next one for `save`.
+
+        Returns:
+            The results in order, with the changes since the snapshot. Unchanged if S3 or KMS fails; `problem`
+            then has the reason.
+        """
         state = scanner.state
         self._scanned_ids = frozenset(result.record.logical_id for result in results)
         try:

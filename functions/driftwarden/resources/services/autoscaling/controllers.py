@@ -111,7 +111,7 @@ def find_capacity_ranges(record: ResourceState, stack: SiblingLookup) -> Iterato
 
 
 def _is_next_occurrence(value: ControlledValue) -> bool:
-    """A recurring action reports its next run as the start time."""
+    """Match a later start time of a recurring action, for which AWS reports the next run."""
     is_time = str(value.actual).endswith("Z")
     return (
         is_time

@@ -171,7 +171,7 @@ def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
 
 
 def resolve_warm_throughput(value: ControlledValue) -> Any:
-    """Expect the live warm throughput where it grew. DynamoDB raises it with traffic and never lowers it."""
+    """Return the expected warm throughput, allowing for the increases that DynamoDB makes with traffic."""
     return _raise_units(value.expected, value.actual)
 
 

@@ -185,7 +185,7 @@ def _read_replicas(
 
 
 def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[str, Any]]) -> list[Any]:
-    """A capture can omit the local replica, and lists only the indexes that override a setting."""
+    """Drop what cdkd may not capture: the local replica, and indexes that override no setting."""
     by_region = {replica.get("Region"): replica for replica in captured}
     kept = [dict(replica) for replica in declared if replica.get("Region") in by_region]
     key = "GlobalSecondaryIndexes"

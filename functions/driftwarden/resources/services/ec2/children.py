@@ -1,4 +1,4 @@
-"""What can be added to a VPC, a route table or a network ACL."""
+"""Child resources of VPCs, route tables and network ACLs."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ def is_daemon_count(value: ControlledValue) -> bool:
 
 
 def is_released_revision(value: ControlledValue) -> bool:
-    """Match a revision of the same task definition family, on a service that only releases can update."""
+    """Match another revision of the task definition, if CodeDeploy or an external controller deploys it."""
     if get_setting(value.record, "DeploymentController.Type") not in ("CODE_DEPLOY", "EXTERNAL"):
         return False
     before, after = (str(arn).rpartition("/")[2].partition(":")[0] for arn in (value.expected, value.actual))

@@ -247,7 +247,7 @@ def _is_service(record: ResourceState, resource: str) -> bool:
 
 
 def _find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
-    """A service without a launch type inherits the cluster's default strategy when it is created."""
+    """Ignore the uncaptured strategy of a service without a launch type, which inherits the cluster's."""
     if "LaunchType" not in record.properties and record.observed is None:
         yield ALL_ELEMENTS
 

@@ -85,7 +85,7 @@ _CRAWLER_STATISTIC: Final = Prop(
 
 
 def _is_iceberg_commit(value: ControlledValue) -> bool:
-    """A commit writes a new metadata file beside the previous one."""
+    """Match a new metadata file in the same folder, as every Iceberg commit writes one."""
     before, after = (str(location).rpartition("/")[0] for location in (value.expected, value.actual))
     return value.declared is ABSENT and (value.expected is ABSENT or before == after)
 

@@ -45,7 +45,7 @@ def _extract_configuration(response: Any, _: ResourceRead) -> Any:
 
 
 def _is_zip_package(context: ResourceRead) -> bool:
-    """Container images have no managed runtime, and cannot be signed."""
+    """Match a .zip function. Container images have no managed runtime, and cannot be signed."""
     return bool(context.get("main.PackageType") != "Image")
 
 

@@ -19,7 +19,7 @@ def is_released_version(value: ControlledValue) -> bool:
 
 
 def resolve_canary_weight(value: ControlledValue) -> Any:
-    """Expect an undeclared `RoutingConfig` that is empty or has the weight of one newer version."""
+    """Return the expected `RoutingConfig`, allowing for a CodeDeploy traffic shift to one newer version."""
     weights = list_or_empty(get_path(value.actual, "AdditionalVersionWeights"))
     deployed = get_setting(value.record, "FunctionVersion")
     is_shift = len(weights) <= 1 and all(_is_newer(get_path(w, "FunctionVersion"), deployed) for w in weights)
@@ -32,7 +32,10 @@ def _is_newer(version: Any, other: Any) -> bool:
 
 
 def _has_deployment_group(value: ControlledValue) -> bool:
-    """A group does not name its alias, so the alias must depend on one, or there must be one per alias."""
+    """Return whether a CodeDeploy deployment group in the stack controls the alias.
+
+    A group does not name its alias, so the alias must depend on one, or there must be one per alias.
+    """
     applications = [
         application
         for application in value.stack.find_by_type("AWS::CodeDeploy::Application")

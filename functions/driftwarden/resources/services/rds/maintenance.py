@@ -90,14 +90,14 @@ def _names_cluster(name_or_arn: Any, cluster: ResourceState) -> bool:
 
 
 def is_instance_upgrade(value: ControlledValue) -> bool:
-    """Match an automatic upgrade, or the version that a member takes from its cluster."""
+    """Match an automatic engine upgrade, or the version that an instance inherits from its cluster."""
     return (
         value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
     ) or is_automatic_upgrade(value)
 
 
 def is_cluster_upgrade(value: ControlledValue) -> bool:
-    """Match an automatic upgrade. One member that opts out disables them for the cluster."""
+    """Match an automatic engine upgrade of a cluster, unless one of its instances disables them."""
     return is_automatic_upgrade(value) and not any(
         str(get_setting(member, "AutoMinorVersionUpgrade")).lower() == "false"
         for member in value.stack.find_by_type(value.record.resource_type.replace("DBCluster", "DBInstance"))
@@ -113,7 +113,7 @@ def is_zone_failover(value: ControlledValue) -> bool:
 
 
 def is_storage_baseline(value: ControlledValue) -> bool:
-    """Match the IOPS and throughput that gp3 storage gets when autoscaling takes it to four volumes."""
+    """Match the increase to 12,000 IOPS or 500 MiB/s that RDS applies when gp3 storage grows."""
     grew = str(value.live.get("AllocatedStorage")) != str(get_setting(value.record, "AllocatedStorage"))
     return grew and value.declared is ABSENT and (value.expected, value.actual) in ((3000, 12000), (125, 500))
 
@@ -134,13 +134,13 @@ def is_declared_global_cluster(value: ControlledValue) -> bool:
 
 
 def resolve_replication_source(value: ControlledValue) -> Any:
-    """Expect the live source on a member of a global cluster, because a switchover reverses the roles."""
+    """Return the expected replication source. In a global cluster, a switchover may have changed it."""
     is_member = "GlobalClusterIdentifier" in value.record.properties or _list_global_clusters(value)
     return value.actual if is_member and value.declared is ABSENT else value.expected
 
 
 def _is_current_writer(value: ControlledValue) -> bool:
-    """The source cannot be edited. AWS reports the current writer, which changes with each switchover."""
+    """Match a source cluster in another region. AWS reports the writer, which a switchover changes."""
     old, new = (str(arn).split(":") for arn in (value.expected, value.actual))
     return new[5:6] == ["cluster"] and old[3:4] != new[3:4]  # Members are in different regions.
 

@@ -53,7 +53,7 @@ def _convert_lifecycle(response: Any) -> dict[str, Any]:
 
 
 def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
-    """New buckets block everything. Buckets created before April 2023 have no configuration at all."""
+    """Return the initial Block Public Access settings: all enabled, or none before April 2023."""
     # The reader returns this very object only if the configuration is missing.
     has_none = live.get("PublicAccessBlockConfiguration") is _NOTHING_BLOCKED
     return dict.fromkeys(_NOTHING_BLOCKED, not has_none)

@@ -40,7 +40,7 @@ def is_log_delivery_statement(statement: Any, account: str | None) -> bool:
 
 
 def resolve_log_delivery(value: ControlledValue) -> Any:
-    """Expect the live log delivery statements in a policy if a stack sends logs to its bucket."""
+    """Return the expected policy with AWS's log delivery statements, if a stack logs to the bucket."""
     declared, expected, actual = (
         list_or_empty(get_path(side, "Statement")) for side in (value.declared, value.expected, value.actual)
     )

@@ -131,7 +131,7 @@ def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -
 
 
 def resolve_custom_notifications(value: ControlledValue) -> Any:
-    """Expect the notifications that the stack's custom resource sets after cdkd has captured the bucket."""
+    """Return the expected notifications, including those that a custom resource set after the capture."""
     expected = value.expected
     if any(acceptance.path[0] == "NotificationConfiguration" for acceptance in value.record.acceptances):
         return expected
