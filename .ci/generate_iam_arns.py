@@ -15,7 +15,7 @@ from driftwarden.resources.registry import list_types
 
 TARGET = Path(__file__).parent.parent / "functions" / "driftwarden" / "resources" / "iam_arns.json"
 _INCOMPLETE = {"apigateway": ["arn:{p}:apigateway:{r}::/*"]}
-"""Services whose formats the reference lists only in part: HTTP APIs are there, REST APIs are not."""
+"""Services with incomplete ARN formats in the reference, which lists HTTP APIs but not REST APIs."""
 _SHORT = {"${Partition}": "{p}", "${Region}": "{r}", "${Account}": "{a}"}
 
 

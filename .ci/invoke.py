@@ -34,9 +34,9 @@ class LocalContext:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Run a Lambda handler here on a sample event.")
+    parser = argparse.ArgumentParser(description="Run a Lambda handler locally on a sample event.")
     parser.add_argument("event", type=Path)
-    parser.add_argument("--handler", default="scan_stack", help="a folder of functions/")
+    parser.add_argument("--handler", default="scan_stack", help="a handler package in functions/")
     args = parser.parse_args()
     handler = importlib.import_module(f"{args.handler}.handler").handler
     try:

@@ -34,7 +34,7 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
-    request = parse_input(RevertRequest, execution_input, "a request for a revert")
+    request = parse_input(RevertRequest, execution_input, "a revert request")
     stack = environment.get_revertible_stack(request.ref)
     content = stack.create_plan()
     plan = build_plan_document(content, now=get_current_time())

@@ -93,6 +93,6 @@ class ChangeEventProcessor:
             raise PublishError(
                 f"Invoke of {scanner} failed ({format_aws_error(error)}), "
                 f"so the scan of {scan['stack']} is delayed. "
-                "Check that the watcher's role may invoke the deployment's scanners."
+                "Check that this function's role may invoke the deployment's scanners."
             ) from error
         return 1

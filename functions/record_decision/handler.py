@@ -99,7 +99,7 @@ def _process_decision(
     # Tokens are single-use, so an earlier attempt may have delivered an already stored decision.
     if not delivered and (stored is proposed or run.status != RUNNING):
         raise ApprovalExpired(
-            f"The request for plan {plan_id} expired or was stopped a moment ago; nothing was changed. "
+            f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
             "Request the revert again."
         )
     return _build_response(stored, 0, run)

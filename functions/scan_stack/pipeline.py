@@ -117,7 +117,7 @@ def _build_destroyed_scan(
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
     state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(bucket="", key="", etag=""))
     report = StackReport(
-        ref=event.ref, findings=(), warnings=("The stack was destroyed: its state is gone.",)
+        ref=event.ref, findings=(), warnings=("The stack was destroyed: its state no longer exists.",)
     )
     clients = create_resource_clients(event, (), state_clients)
     attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)

@@ -325,7 +325,7 @@ class ApprovalWorkflow(Construct):
         )
         suppress_wildcard_arns(
             policy,
-            "Documents and executions are named after plans; the patterns cover the gate's own.",
+            "Documents and executions are named after plans; the patterns cover only this gate.",
             *self._arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes"),
             self._arns.revert_executions,
             self._arns.run_executions,
@@ -367,7 +367,7 @@ class ApprovalWorkflow(Construct):
             (self.executor, ("plans", "memory", "decisions", "results")),
         ):
             suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))
-        execution_reason = "Executions are named after plans, or by whoever starts them."
+        execution_reason = "Executions are named after plans, or by the caller."
         for function in (self.planner, self.requester, self.recorder, self.executor):
             suppress_wildcard_arns(
                 function.role, execution_reason, arns.revert_executions, arns.run_executions

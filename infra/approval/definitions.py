@@ -88,7 +88,7 @@ def build_run_definition(
     With `four_eyes`, execution waits until CloudTrail shows that requester and approver differ.
     """
     return {
-        "Comment": "Started by the state machine revert, once for each plan; others are refused.",
+        "Comment": "Started by the revert state machine, once per plan. Direct starts are rejected.",
         "StartAt": "ScheduleReminder",
         "States": {
             "ScheduleReminder": _build_reminder_task(functions),

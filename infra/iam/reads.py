@@ -60,7 +60,7 @@ def get_configured_types(watched: WatchedStack) -> tuple[str, ...]:
     if watched.state_file is None:
         return tuple(watched.resource_types or ())
     types = read_state_file(Path(watched.state_file)).types
-    # The file does not tell which types its nested stacks contain.
+    # The file does not show which types its nested stacks contain.
     return () if "AWS::CloudFormation::Stack" in types else types
 
 

@@ -223,7 +223,7 @@ class ScannerFunction(Construct):
         )
         suppress_wildcard_arns(
             self._role,
-            "Reports carry the time in their key; the pattern covers the reports of this stack alone.",
+            "Report keys contain a timestamp; the pattern covers only this stack's reports.",
             *get_report_arns(self.watched, _build_output_arns(shared)),
         )
         suppress_wildcard_arns(self._role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(shared.defaults))

@@ -31,7 +31,7 @@ def create_session(*, region: str | None, profile: str | None) -> boto3.Session:
         session.set_config_variable("profile", profile)
         session.get_scoped_config()
     except BotoCoreError as error:
-        raise ConfigurationError(f"{error}. Name a profile that exists in the AWS configuration.") from error
+        raise ConfigurationError(f"{error}. Use a profile that exists in the AWS configuration.") from error
     return boto3.Session(botocore_session=session, region_name=region)
 
 

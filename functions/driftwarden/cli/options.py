@@ -57,7 +57,7 @@ def _parse_since(context: click.Context, parameter: click.Parameter, value: str 
     try:
         timestamp = datetime.fromisoformat(value)
     except ValueError as error:
-        raise click.BadParameter("give an age (30m, 6h, 2d, 1w) or a date (2026-03-01).") from error
+        raise click.BadParameter("expected an age (30m, 6h, 2d, 1w) or a date (2026-03-01).") from error
     return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)
 
 
@@ -104,7 +104,7 @@ detection_options = _combine_options(
         "--output",
         "output_file",
         type=click.Path(dir_okay=False, writable=True, path_type=Path),
-        help="Write the result into a file.",
+        help="Write the result to a file.",
     ),
     click.option(
         "--fail-on",

@@ -76,7 +76,7 @@ def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     "resources",
     multiple=True,
     metavar="LOGICAL_ID[:PATH]",
-    help="Approve only this resource, or this change of it; may be repeated.",
+    help="Approve only this resource or property path; may be repeated.",
 )
 @click.option(
     "--remove",

@@ -111,7 +111,7 @@ def explain(
     "-o",
     "--output",
     type=click.Path(dir_okay=False, writable=True, path_type=Path),
-    help="Write the report into a file.",
+    help="Write the report to a file.",
 )
 @click.option(
     "--download",

@@ -22,7 +22,7 @@ class ComparisonContext:
     siblings: Mapping[str, ResourceState]
     other_stacks: OtherStacks = NO_OTHER_STACKS
     ignore_undeclared: bool = False
-    """The caller discards undeclared values, so other stacks are not read for their sake."""
+    """The caller discards undeclared values, so other stacks need not be read to explain them."""
     by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

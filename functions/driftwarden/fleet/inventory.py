@@ -197,7 +197,7 @@ def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
 def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
     return DiscoveryFailure(
         source=f"{source}, stack {ref.name}",
-        reason="Its record names no region. Deploy a change to migrate it.",
+        reason="Its state file has no region. Deploy a change to migrate it.",
     )
 
 

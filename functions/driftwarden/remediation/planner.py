@@ -254,7 +254,7 @@ class _ResourcePlanner:
         """Find the lists in which a revert would restore an attachment that the stack never declared."""
         attached = drop_detached(self.record, self.baseline.values, self.live, self.context).baseline
         reason = (
-            "would get back an element that cdkd captured but this stack does not declare; use --strict to "
+            "would regain an element that cdkd captured but this stack does not declare; use --strict to "
             "revert only the other changes, or accept the removal"
         )
         return {

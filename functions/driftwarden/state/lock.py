@@ -241,7 +241,7 @@ class StackLock:
     def _build_held_error(self, existing: StoredLock | None) -> LockHeld:
         stack = f"Stack {format_stack_name(self._ref)}"
         if existing is None:
-            return LockHeld(f"{stack} was locked by another process a moment ago. Run the command again.")
+            return LockHeld(f"{stack} was just locked by another process. Run the command again.")
         remove_command = f"aws s3 rm {shlex.quote(format_s3_uri(self._bucket.name, self._key))}"
         if existing.body is None:
             return LockHeld(
@@ -253,7 +253,7 @@ class StackLock:
             f"{stack} is locked by {format_untrusted(body.owner)} (operation "
             f"{format_untrusted(body.operation or 'unknown')}) for "
             f"{self._format_age(body)}; the lock expires at {_format_time(body.expires_at)}. "
-            f"Wait for that to finish; when that process is dead, remove the lock: {remove_command}"
+            f"Wait for it to finish. If that process has exited, remove the lock: {remove_command}"
         )
 
     def _build_lost_error(self) -> LockHeld:

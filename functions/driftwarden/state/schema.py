@@ -220,7 +220,9 @@ def _check_version(version: Any, subject: str) -> None:
 def _check_region(body: StackBody, ref: StackRef) -> tuple[str, ...]:
     if body.region is None or body.region == ref.region:
         return ()
-    return ("The record names another region in its body than in its key; the region of the key was used.",)
+    return (
+        "The region in the state file differs from the one in its S3 key; the region of the key was used.",
+    )
 
 
 def _parse_resources(resources: Any) -> tuple[dict[str, ResourceState], tuple[UnreadableRow, ...]]:

@@ -38,11 +38,9 @@ def select_stacks(
         StateNotFound: No stack matches.
     """
     if names and all_stacks:
-        raise UsageError("Stack names and --all exclude each other: give one of them.")
+        raise UsageError("Stack names and --all are mutually exclusive.")
     if not stacks:
-        raise StateNotFound(
-            "The state bucket holds no stack. Deploy one, or check the bucket and the prefix."
-        )
+        raise StateNotFound("The state bucket has no stacks. Deploy one, or check the bucket and the prefix.")
     if all_stacks:
         return _filter_by_region(stacks, region)
     selected: dict[StackRef, None] = {}
@@ -90,9 +88,7 @@ def _get_only_name(stacks: Sequence[StackRef]) -> str:
     names = {ref.name for ref in roots}
     if len(names) > 1:
         listing = _format_list(map(format_stack_name, sorted(roots)))
-        raise UsageError(
-            f"The state bucket holds several stacks: {listing}. Name the ones to use, or give --all."
-        )
+        raise UsageError(f"The state bucket has several stacks: {listing}. Specify stack names or --all.")
     return names.pop()
 
 
@@ -108,11 +104,11 @@ def _select_by_name(stacks: Sequence[StackRef], name: str, region: str | None) -
         raise StateNotFound(
             f"Stack {format_untrusted(name)} has no state in {format_untrusted(region)}. "
             f"It has state in: {regions}. "
-            "Give one of them as --stack-region."
+            "Use --stack-region."
         )
     if len(matches) > 1:
         raise UsageError(
-            f"Stack {format_untrusted(name)} has state in several regions: {regions}. Give --stack-region."
+            f"Stack {format_untrusted(name)} has state in several regions: {regions}. Use --stack-region."
         )
     return matches[0]
 

@@ -140,7 +140,7 @@ class StateStore:
         try:
             return parse_rules(stored.body.decode(), source)
         except UnicodeDecodeError as error:
-            raise ConfigurationError(f"{source} is not UTF-8 text; write the rules again.") from error
+            raise ConfigurationError(f"{source} is not UTF-8 text; save it as UTF-8.") from error
 
     def describe_active_lock(self, ref: StackRef) -> str:
         """Describe the stack's active lock, such as "the stack is locked for deploy".

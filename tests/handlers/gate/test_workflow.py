@@ -71,7 +71,7 @@ def test_stack_without_reverts_enabled_is_rejected(gate: Any, change: dict[str, 
     ],
 )
 def test_invalid_request_reports_field(gate: Any, change: dict[str, Any]) -> None:
-    with pytest.raises(UsageError, match=rf"not a request for a revert: {next(iter(change))}"):
+    with pytest.raises(UsageError, match=rf"not a revert request: {next(iter(change))}"):
         gate.plan(**change)
 
 

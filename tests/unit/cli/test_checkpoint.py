@@ -130,7 +130,7 @@ def test_since_retries_failed_stacks(
 
 
 def test_since_rejects_invalid_age(run: CliRunner) -> None:
-    assert "give an age (30m, 6h, 2d, 1w) or a date" in run("drift", "--all", "--since", "lately").err
+    assert "expected an age (30m, 6h, 2d, 1w) or a date" in run("drift", "--all", "--since", "lately").err
 
 
 def test_saved_report_contains_no_secret(run: CliRunner, tmp_path: Path) -> None:

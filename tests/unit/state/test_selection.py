@@ -93,7 +93,7 @@ def test_long_listing_is_truncated() -> None:
 
 @pytest.mark.parametrize("request_", [{}, {"all_stacks": True}, {"names": ["Shop"]}])
 def test_an_empty_bucket_holds_no_stack(request_: dict[str, Any]) -> None:
-    with pytest.raises(StateNotFound, match="holds no stack"):
+    with pytest.raises(StateNotFound, match="has no stacks"):
         select_stacks([], **request_)
 
 

@@ -79,7 +79,7 @@ _SERVICES_BY_CONTROL_PREFIX: Final = {
     "OpenSearch": ("OpenSearchService", "Elasticsearch"),
     "WAF": ("WAFv2", "WAFRegional"),
 }
-"""Security Hub's name of a service -> CloudFormation's, where they differ."""
+"""CloudFormation service names by Security Hub service name, where they differ."""
 
 
 def filter_controls(controls: tuple[str, ...], resource_type: str) -> tuple[str, ...]:

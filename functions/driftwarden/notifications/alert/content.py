@@ -117,14 +117,16 @@ def _build_advice_fields(document: ScanReport, context: AlertContext) -> dict[st
     notices = context.changes.notices if context.changes else ()
     meaning, steps = explain_outcome(document), list_next_steps(document)
     if document.exit_status == CLEAN and (context.unverified_findings or context.unscanned_findings):
-        steps = ["Check the findings that are still open; this scan could not show that they ended."]
+        steps = [
+            "Check the findings that are still open; this scan could not confirm that they are resolved."
+        ]
         steps.append(str(StackCommands.from_scan_report(document).build_history_step()))
         if context.unverified_findings or notices:
             meaning = "The scan reported no drift, but earlier findings are still open."
     elif document.exit_status == CLEAN and notices:
         meaning, steps = "The scan reported no drift, but the notices above need a review.", []
     if document.destroyed:
-        meaning = "The stack was destroyed: its state is gone, so it is no longer scanned."
+        meaning = "The stack was destroyed: its state no longer exists, so it is no longer scanned."
         steps = ["If the stack retained any resources, check them: they may still have these changes."]
     steps += list_notice_steps(notices)
     if any(": driftwarden " in step for step in steps) and (credentials := describe_credentials(document)):

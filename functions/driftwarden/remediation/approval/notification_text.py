@@ -268,7 +268,7 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
     if payload["kind"] == "reverted" and payload["stillDrifted"]:
         yield from ("", "NEXT STEP", "  - Request another revert to see which remaining drift can be undone.")
     if payload["kind"] == "expired" or (payload["kind"] == "stopped" and payload["again"]):
-        yield from ("", "NEXT STEP", "  - Request the revert again if it is still wanted.")
+        yield from ("", "NEXT STEP", "  - Request the revert again if it is still needed.")
     if payload["again"]:
         yield f"    Open {payload['again']['console']}"
         yield f"    and start it with: {json.dumps(payload['again']['input'])}"

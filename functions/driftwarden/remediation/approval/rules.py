@@ -246,7 +246,7 @@ def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
         return "its undeclared values changed"
     differs = {
         "its live values changed": before.live_digest != current.live_digest,
-        "its record changed": before.physical_id != current.physical_id
+        "its entry in the state changed": before.physical_id != current.physical_id
         or _get_baseline_values(before) != _get_baseline_values(current),
     }
     reasons = [text for text, applies in differs.items() if applies]

@@ -99,7 +99,7 @@ def find_alertable_changes(
         now: Current time (ISO 8601).
         reminders: Intervals that override the defaults.
         deploying: Defer all but critical findings, for at most `MAX_DEFERRAL`.
-        is_in_scope: Selects the findings that the alert may speak for.
+        is_in_scope: Selects the findings that the scan checked.
     """
     defer = deploying and not has_elapsed(history.deferred_since or now, now, MAX_DEFERRAL)
     groups: dict[str, list[TrackedFinding]] = defaultdict(list)

@@ -99,7 +99,7 @@ class ScanEvidence:
     def is_in_scope(self, finding: TrackedFinding) -> bool:
         """Return whether this scan covered an open finding, or confirmed that a closed one is absent."""
         if not finding.is_open:
-            # An end that was not alerted at once must still hold.
+            # A closure is alerted late only if this scan confirms it.
             lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
             return self._is_absent(finding) and not lacks_snapshot and not self._is_ignored(finding)
         return (

@@ -9,10 +9,10 @@ MATCHING_WORKFLOW = ResourceType(
     name="AWS::EntityResolution::MatchingWorkflow",
     properties={
         "ResolutionTechniques.RuleBasedProperties.Rules": Prop(
-            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules form a waterfall"
+            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"
         ),
         "ResolutionTechniques.RuleConditionProperties.Rules": Prop(
-            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules form a waterfall"
+            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"
         ),
     },
 )

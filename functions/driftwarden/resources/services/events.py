@@ -206,7 +206,7 @@ RULE = ResourceType(
         "Targets.*.DeadLetterConfig": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "Targets.*.EcsParameters.PlatformVersion": Prop(
-            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),
         "Targets.*.Input": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Targets.*.InputPath": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),

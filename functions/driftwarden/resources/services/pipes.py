@@ -14,7 +14,7 @@ PIPE = ResourceType(
             kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "TargetParameters.EcsTaskParameters.PlatformVersion": Prop(
-            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),
     },
 )

@@ -10,7 +10,7 @@ MODEL = ResourceType(
     name="AWS::SageMaker::Model",
     properties={
         "Containers": Prop(
-            kind=ComparisonKind.ORDERED, evidence="CreateModel reference: they run one after another"
+            kind=ComparisonKind.ORDERED, evidence="CreateModel reference: containers run in sequence"
         ),
     },
 )

@@ -84,7 +84,7 @@ SCHEDULE = ResourceType(
             _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", _is_emptied)
         ),
         "Target.EcsParameters.PlatformVersion": Prop(
-            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),
     },
     writes=(_SCHEDULE,),

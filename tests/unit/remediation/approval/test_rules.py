@@ -201,8 +201,11 @@ class TestPlanEntryComparison:
         ("change", "message"),
         [
             ({"liveDigest": "e" * 64}, "its live values changed"),
-            ({"physicalId": "other"}, "its record changed"),
-            ({"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]}, "its record changed"),
+            ({"physicalId": "other"}, "its entry in the state changed"),
+            (
+                {"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]},
+                "its entry in the state changed",
+            ),
             ({"warnings": ["messages are lost"]}, "its planned update changed"),
             ({"leftAlone": ["X"]}, "its planned update changed"),
         ],

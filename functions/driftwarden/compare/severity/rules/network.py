@@ -171,7 +171,7 @@ RULES: Final = (
         paths="**.TrustedKeyGroups.* **.TrustedSigners.* KeyGroupConfig.Items.*",
         when=is_changed,
         level=SeverityLevel.HIGH,
-        reason="signed URLs may be accepted from others, or not required",
+        reason="signed URLs may be optional or accepted from other signers",
         symmetric=True,
     ),
     BuiltinRule(

@@ -332,7 +332,7 @@ AUTO_SCALING_GROUP = ParentType(
             empty=0,
             write=_GROUP,
             unset=ABSENT,
-            warn=RevertWarning("instances above it are terminated", decreases),
+            warn=RevertWarning("instances above the maximum size are terminated", decreases),
             controlled_by=accept_scheduled_size("MaxSize"),
             evidence=SCHEMA_DESCRIPTION,
         ),

@@ -273,7 +273,7 @@ NETWORK_ACL_CHILDREN = (
                 {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
             ),
             (build_arn_template("ec2", "network-acl/{id}"),),
-            "the traffic that the entry allows or denies falls to later entries",
+            "the traffic that the entry allows or denies is evaluated by later entries",
         ),
     ),
 )

@@ -86,7 +86,7 @@ TASK_DEFINITION = ResourceType(
     properties={
         "ContainerDefinitions": Prop(map_items(_convert_container), empty=[]),
         "ContainerDefinitions.*.Cpu": Prop(
-            default=0, evidence="ContainerDefinition reference: none is passed on as 0"
+            default=0, evidence="ContainerDefinition reference: an omitted value is sent as 0"
         ),
         "ContainerDefinitions.*.DependsOn": Prop(
             kind=KeyedList(("ContainerName",)),

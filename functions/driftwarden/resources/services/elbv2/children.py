@@ -85,7 +85,7 @@ LISTENER_CHILDREN = (
         removal=Removal(
             Write("DeleteRule", {"RuleArn": "{child.RuleArn}"}),
             ("{child.RuleArn}",),
-            "matching requests fall to later rules",
+            "matching requests are handled by later rules",
         ),
     ),
     ChildCollection(

@@ -169,7 +169,7 @@ LISTENER = ParentType(
             write=_LISTENER,
             owned_by=_find_sibling_certificates,
             kind=ComparisonKind.SET,
-            evidence="AddListenerCertificates reference: what is listed already is not added again",
+            evidence="AddListenerCertificates reference: a certificate is listed only once",
         ),
         "DefaultActions": Prop(
             empty=[],

@@ -106,7 +106,7 @@ OIDC_PROVIDER = ResourceType(
         "ThumbprintList": Prop(initial_value=UNKNOWN, evidence="CreateOpenIDConnectProvider reference"),
         "Url": Prop(
             kind=ComparisonKind.URL,
-            evidence="CreateOpenIDConnectProvider reference: its ARN leaves out the scheme",
+            evidence="CreateOpenIDConnectProvider reference: its ARN omits the scheme",
         ),
     },
 )

@@ -247,7 +247,7 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             warn="the deployed code may be incompatible with these layers",
-            evidence="Lambda Developer Guide: of a file in several layers, the last one counts",
+            evidence="Lambda Developer Guide: later layers overwrite the files of earlier ones",
         ),
         "LoggingConfig": Prop(
             _convert_logging, write=_FUNCTION_CONFIGURATION, serialize=as_is, unset={"LogFormat": "Text"}

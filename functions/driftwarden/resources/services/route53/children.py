@@ -73,7 +73,7 @@ HOSTED_ZONE_CHILDREN = (
         ),
         is_implicit=_is_implicit,
         created_by="ChangeResourceRecordSets",
-        effect="An added record directs a name in the zone",
+        effect="An added record changes how a name in the zone resolves",
         removal=Removal(
             Write(
                 "ChangeResourceRecordSets",
