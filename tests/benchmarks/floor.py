@@ -22,7 +22,7 @@ Requests: TypeAlias = Mapping[tuple[str, str], int]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Floor:
+class DurationLowerBound:
     """Lower bounds on the duration of a scan, in seconds."""
 
     cpu: float
@@ -35,7 +35,7 @@ class Floor:
         return max(self.cpu, self.latency, self.quota)
 
     @classmethod
-    def estimate(cls, requests: Requests, *, delay: float, cpu_per_call: float) -> Floor:
+    def estimate(cls, requests: Requests, *, delay: float, cpu_per_call: float) -> DurationLowerBound:
         """Estimate the bounds for `requests` with a latency of `delay` seconds."""
         by_service: Counter[str] = Counter()
         by_quota: Counter[tuple[str, str]] = Counter()
@@ -66,7 +66,7 @@ def measure_cpu_per_call() -> float:
     return (time.process_time() - before) / _SAMPLES
 
 
-def record_result(name: str, seconds: float, requests: Requests, floor: Floor) -> str:
+def record_result(name: str, seconds: float, requests: Requests, floor: DurationLowerBound) -> str:
     """Append a result to the history and return a one-line summary."""
     ratio = seconds / floor.seconds
     total = sum(requests.values())

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.model import Outcome, StackReport, StackState
 from driftwarden.scan.stack import scan_stacks
-from tests.benchmarks.floor import Floor, measure_cpu_per_call, record_result
+from tests.benchmarks.floor import DurationLowerBound, measure_cpu_per_call, record_result
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import Emulator
 
@@ -34,7 +34,9 @@ def test_scan_of_300_resources(
 
     (report,) = benchmark.pedantic(run, rounds=3, iterations=1)
     assert [f for f in report.findings if f.outcome is not Outcome.CLEAN] == []
-    floor = Floor.estimate(clients.requests, delay=milliseconds / 1000, cpu_per_call=measure_cpu_per_call())
+    floor = DurationLowerBound.estimate(
+        clients.requests, delay=milliseconds / 1000, cpu_per_call=measure_cpu_per_call()
+    )
     with capsys.disabled():
         name = f"300 resources at {milliseconds} ms"
         sys.stdout.write(f"\n{record_result(name, benchmark.stats.stats.min, clients.requests, floor)}\n")

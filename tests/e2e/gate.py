@@ -71,12 +71,12 @@ class GateDriver:
     def wait_for_execution(self, execution: str) -> dict[str, Any]:
         client = self.emulator.client("stepfunctions")
 
-        def ended() -> dict[str, Any] | None:
+        def get_finished_execution() -> dict[str, Any] | None:
             found: dict[str, Any] = client.describe_execution(executionArn=execution)
             return None if found["status"] == RUNNING else found
 
         return _wait_until(
-            ended,
+            get_finished_execution,
             lambda: f"{execution} is still running: {self.list_states(execution)} {self.emulator.read_log()}",
         )
 
@@ -91,7 +91,7 @@ class GateDriver:
 
     def wait_for_notification(self, kind: str, run: PendingRun) -> Notification:
 
-        def arrived() -> Notification | None:
+        def find_notification() -> Notification | None:
             self.notifications.extend(self.deployment.receive_notifications())
             matching = [
                 n for n in self.notifications if n.body["planId"] == run.plan_id and n.body["kind"] == kind
@@ -99,7 +99,7 @@ class GateDriver:
             return next((n for n in matching if n.body["number"] == run.number), None)
 
         return _wait_until(
-            arrived, lambda: f"no {kind} for {run}: {self.notifications} {self.emulator.read_log()}"
+            find_notification, lambda: f"no {kind} for {run}: {self.notifications} {self.emulator.read_log()}"
         )
 
     def render_notification(self, kind: str, run: PendingRun) -> str:
@@ -139,13 +139,13 @@ class GateDriver:
 
     def wait_for_rejected_call(self, message: str) -> Notification:
 
-        def arrived() -> Notification | None:
+        def find_notification() -> Notification | None:
             self.notifications.extend(self.deployment.receive_notifications())
             matching = [n for n in self.notifications if n.body["kind"] == "callRefused"]
             return next((n for n in matching if message in n.body["reason"]), None)
 
         return _wait_until(
-            arrived,
+            find_notification,
             lambda: f"no notification contains {message}: {self.notifications} {self.emulator.read_log()}",
         )
 

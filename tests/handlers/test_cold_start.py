@@ -37,7 +37,7 @@ LAZY_MODULES: Final = {
 
 
 @pytest.fixture(scope="module")
-def loaded() -> frozenset[str]:
+def loaded_modules() -> frozenset[str]:
     """Return the modules loaded by importing the handler in a new process."""
     program = (
         "import sys; before = set(sys.modules); import scan_stack.handler; print(*set(sys.modules) - before)"
@@ -50,19 +50,19 @@ def loaded() -> frozenset[str]:
 
 
 @pytest.mark.parametrize(("module", "reason"), EAGER_MODULES.items())
-def test_module_is_imported_eagerly(module: str, reason: str, loaded: frozenset[str]) -> None:
-    assert module in loaded, reason
+def test_module_is_imported_eagerly(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
+    assert module in loaded_modules, reason
 
 
 @pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
-def test_module_is_imported_lazily(module: str, reason: str, loaded: frozenset[str]) -> None:
-    assert module not in loaded, reason
+def test_module_is_imported_lazily(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
+    assert module not in loaded_modules, reason
 
 
-def test_models_avoid_string_annotations(loaded: frozenset[str]) -> None:
+def test_models_avoid_string_annotations(loaded_modules: frozenset[str]) -> None:
     import_module("scan_stack.handler")
     packages = ("driftwarden.", "runtime.", "scan_stack.")
-    modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded
+    modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded_modules
     project_modules = {name for name in modules if name.startswith(packages)}
     assert "driftwarden.reports.document" in project_modules
     assert [name for name in project_modules if "annotations" in vars(sys.modules[name])] == []

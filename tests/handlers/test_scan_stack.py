@@ -348,7 +348,7 @@ def test_alerts_before_lambda_timeout(
     published = threading.Event()
     real_scan, real_deliver = scan_stack.pipeline.run_scan, ReportPublisher.publish
 
-    def endless(*arguments: Any) -> Any:
+    def scan_after_alert(*arguments: Any) -> Any:
         assert published.wait(timeout=30)
         return real_scan(*arguments)
 
@@ -357,7 +357,7 @@ def test_alerts_before_lambda_timeout(
         published.set()
         return delivery
 
-    monkeypatch.setattr(scan_stack.pipeline, "run_scan", endless)
+    monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_after_alert)
     monkeypatch.setattr(ReportPublisher, "publish", deliver)
     harness.invoke(event, milliseconds=100)
     assert harness.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: TimeoutError"

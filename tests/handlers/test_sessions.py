@@ -27,7 +27,7 @@ AssumeRoleCalls = list[dict[str, Any]]
 
 
 @pytest.fixture
-def assumed(harness: Any, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
+def assume_role_calls(harness: Any, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
     """Record the parameters of sts:AssumeRole calls."""
     assert harness
     return _record_assume_role(monkeypatch, lambda _: "")
@@ -65,7 +65,7 @@ def get_allowed_actions(parameters: dict[str, Any]) -> set[str]:
 
 
 def test_state_and_resource_sessions_are_least_privilege(
-    assumed: AssumeRoleCalls, monkeypatch: pytest.MonkeyPatch
+    assume_role_calls: AssumeRoleCalls, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(EXTERNAL_ID_ENV_VAR, "watch-42")
     state_clients = create_state_clients(EVENT)
@@ -73,9 +73,9 @@ def test_state_and_resource_sessions_are_least_privilege(
     create_resource_clients(
         EVENT, make_resources("AWS::SQS::Queue", "AWS::CDK::Metadata", "Custom::Thing"), state_clients
     )
-    first, second = assumed
-    assert {request["RoleSessionName"] for request in assumed} == {"driftwarden-scan-Shop"}
-    assert {request["ExternalId"] for request in assumed} == {"watch-42"}
+    first, second = assume_role_calls
+    assert {request["RoleSessionName"] for request in assume_role_calls} == {"driftwarden-scan-Shop"}
+    assert {request["ExternalId"] for request in assume_role_calls} == {"watch-42"}
     assert get_allowed_actions(first) == {
         "s3:GetObject",
         "s3:ListBucket",
@@ -88,24 +88,24 @@ def test_state_and_resource_sessions_are_least_privilege(
     }
 
 
-def test_cloud_control_session_allows_handler_services(assumed: AssumeRoleCalls) -> None:
+def test_cloud_control_session_allows_handler_services(assume_role_calls: AssumeRoleCalls) -> None:
     state_clients = create_state_clients(EVENT)
     create_resource_clients(EVENT, make_resources("AWS::IoT::Authorizer"), state_clients)
     create_resource_clients(EVENT, make_resources("AWS::SQS::Queue", provisioned_by="cc-api"), state_clients)
-    authorizer, queue = map(get_allowed_actions, assumed)
+    authorizer, queue = map(get_allowed_actions, assume_role_calls)
     assert {"cloudformation:GetResource", "iot:*"} <= authorizer
     assert {"cloudformation:GetResource", "sqs:*"} <= queue
     assert not [action for action in authorizer | queue if action.startswith(("s3:", "iam:"))]
 
 
-def test_same_account_assumes_no_role(assumed: AssumeRoleCalls) -> None:
+def test_same_account_assumes_no_role(assume_role_calls: AssumeRoleCalls) -> None:
     event = EVENT.model_copy(update={"role_arn": None})
     state_clients = create_state_clients(event)
     assert create_resource_clients(event, make_resources("AWS::SQS::Queue"), state_clients) is state_clients
-    assert assumed == []
+    assert assume_role_calls == []
 
 
-def test_same_account_and_region_reuses_default_clients(assumed: AssumeRoleCalls) -> None:
+def test_same_account_and_region_reuses_default_clients(assume_role_calls: AssumeRoleCalls) -> None:
     default_clients, local_event = Clients(region=EVENT.region), EVENT.model_copy(update={"role_arn": None})
     assert create_state_clients(local_event, default_clients) is default_clients
     assert (

@@ -244,7 +244,7 @@ class TestSecrets:
     """Secrets are stored as an HMAC under a KMS data key, or omitted."""
 
     @pytest.fixture
-    def with_key(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def snapshot_kms_key(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
 
     @pytest.fixture
@@ -264,7 +264,7 @@ class TestSecrets:
         stored = "".join(harness.body(key) for key in harness.stored())
         return "".join((stored, json.dumps(harness.alerts()), harness.log(), harness.printed()))
 
-    @pytest.mark.usefixtures("with_key")
+    @pytest.mark.usefixtures("snapshot_kms_key")
     def test_changed_secret_is_detected_and_masked(
         self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
@@ -286,7 +286,7 @@ class TestSecrets:
         assert get_changes(shop.scan()) == {}
         assert "battery" not in self.collect_outputs(harness)
 
-    @pytest.mark.usefixtures("with_key")
+    @pytest.mark.usefixtures("snapshot_kms_key")
     def test_missing_kms_key_preserves_snapshot(
         self, harness: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -298,7 +298,7 @@ class TestSecrets:
         assert (report["snapshotReset"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
         assert "battery" not in self.collect_outputs(harness)
 
-    @pytest.mark.usefixtures("with_key")
+    @pytest.mark.usefixtures("snapshot_kms_key")
     def test_secret_hashes_differ_between_snapshots(
         self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:

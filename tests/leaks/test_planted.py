@@ -133,11 +133,11 @@ class TestCli:
         self, planted: LeakHarness, assert_no_leaks: Check, monkeypatch: pytest.MonkeyPatch
     ) -> None:
 
-        def noisy(*arguments: Any) -> Any:
+        def compare_and_log_secret(*arguments: Any) -> Any:
             logging.getLogger("botocore.hooks").warning("sent password=%s", make_canary("logged"))
             return compare(*arguments)
 
-        monkeypatch.setattr("driftwarden.scan.resource.compare", noisy)
+        monkeypatch.setattr("driftwarden.scan.resource.compare", compare_and_log_secret)
         printed = planted.run_cli("drift", STACK, "--verbose")
         assert "sent password=***" in printed
         assert_no_leaks({"drift": printed})

@@ -70,10 +70,10 @@ def test_reverts_vpc_attributes_individually(network: Network) -> None:
     calls = sandbox.assert_round_trip("Vpc", on, expect=["EnableDnsHostnames"])
     assert calls == [("ModifyVpcAttribute", {"VpcId": vpc, "EnableDnsHostnames": {"Value": False}})]
 
-    def off() -> None:
+    def disable_dns() -> None:
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsSupport={"Value": False})
 
-    sandbox.assert_round_trip("Vpc", off, expect=["EnableDnsSupport"])
+    sandbox.assert_round_trip("Vpc", disable_dns, expect=["EnableDnsSupport"])
 
 
 def test_enables_dns_support_before_hostnames(network: Network) -> None:
@@ -81,11 +81,11 @@ def test_enables_dns_support_before_hostnames(network: Network) -> None:
     ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": True})
     sandbox.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
 
-    def off() -> None:
+    def disable_dns() -> None:
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": False})
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsSupport={"Value": False})
 
-    calls = sandbox.assert_round_trip("Vpc", off, expect=["EnableDnsHostnames", "EnableDnsSupport"])
+    calls = sandbox.assert_round_trip("Vpc", disable_dns, expect=["EnableDnsHostnames", "EnableDnsSupport"])
     assert [sorted(params)[0] for _, params in calls] == ["EnableDnsSupport", "EnableDnsHostnames"]
 
 

@@ -257,7 +257,7 @@ def test_sibling_policy_in_baseline_is_not_written() -> None:
 
 class TestUser:
     @pytest.fixture(autouse=True)
-    def clerk(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
+    def create_user(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
         self.sandbox, self.iam = sandbox, iam
         self.bound, self.read, self.other = map(create_managed_policy, ("bound", "read", "other"))
         iam.create_user(UserName="clerk", PermissionsBoundary=self.bound)
@@ -367,7 +367,7 @@ def test_user_boundary_is_reverted(live: str, desired: str, expected: tuple[str,
 
 class TestGroup:
     @pytest.fixture(autouse=True)
-    def staff(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
+    def create_group(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
         self.sandbox, self.iam = sandbox, iam
         self.read, self.other = map(create_managed_policy, ("read", "other"))
         iam.create_group(GroupName="staff")

@@ -86,7 +86,7 @@ class TestInlinePolicy:
 
 class TestManagedPolicy:
     @pytest.fixture(autouse=True)
-    def shared(self, sandbox: Sandbox, iam: Any) -> None:
+    def create_shared_policy(self, sandbox: Sandbox, iam: Any) -> None:
         self.sandbox, self.iam = sandbox, iam
         self.arn = iam.create_policy(
             PolicyName="shared",

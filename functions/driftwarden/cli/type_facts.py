@@ -52,7 +52,7 @@ class TypeSupport:
     additions: dict[str, str]
     removal_actions: tuple[str, ...]
 
-    def as_json(self) -> dict[str, object]:
+    def to_json(self) -> dict[str, object]:
         """Return the object that `driftwarden types --json` prints."""
         return {
             "type": self.name,

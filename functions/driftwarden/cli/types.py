@@ -25,7 +25,7 @@ def types(redactor: Redactor, /, *, types: tuple[str, ...], as_json: bool) -> in
     out = ConsoleOutput(json=as_json, redactor=redactor)
     descriptions = describe_types(types)
     if as_json:
-        out.write_document(stream_json_array(support.as_json() for support in descriptions), None)
+        out.write_document(stream_json_array(support.to_json() for support in descriptions), None)
     for support in () if as_json else descriptions:
         for line in format_type_support(support):
             out.print_line(line)

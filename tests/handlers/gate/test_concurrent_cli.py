@@ -49,7 +49,7 @@ def _command(*options: str) -> SteppedProgram:
 def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any]]]]]:
     """Provide a generator of `(number, plan)` that restores the same approved plan each round."""
 
-    def approved() -> Iterator[tuple[int, dict[str, Any]]]:
+    def iter_approved_plans() -> Iterator[tuple[int, dict[str, Any]]]:
         gate.drift("Orders")
         plan = gate.approved()
         restore = gate.snapshot()
@@ -58,7 +58,7 @@ def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any
             yield number, plan
 
     with enable_stepping():
-        yield approved
+        yield iter_approved_plans
 
 
 def get_recorded_timeouts(gate: Any) -> dict[str, int]:

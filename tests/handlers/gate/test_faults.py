@@ -83,11 +83,11 @@ class TestDecision:
         gate.decide(plan, resources=["Orders"])
         real, stale_reads = AuditStore.get_decision, [True]
 
-        def too_early(self: AuditStore, plan_id: str, number: int) -> Any:
+        def read_stale_decision(self: AuditStore, plan_id: str, number: int) -> Any:
             return None if stale_reads.pop() else real(self, plan_id, number)
 
         stale_reads[:] = [False, True]
-        monkeypatch.setattr(AuditStore, "get_decision", too_early)
+        monkeypatch.setattr(AuditStore, "get_decision", read_stale_decision)
         with pytest.raises(AlreadyDecided):
             gate.decide(plan, by="d-2")
         assert gate.calls.tokens == ["token-1"]

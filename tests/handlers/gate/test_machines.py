@@ -218,16 +218,16 @@ class TestRuns:
 
 class TestFourEyes:
     @pytest.fixture
-    def strict(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
+    def four_eyes_script(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
         script = ScriptedFunctions(Interpreter(monkeypatch, four_eyes=True))
         script.responses["identify"] = [{"requester": "arn:ann", "approver": "arn:bob"}]
         yield script
         script.interpreter.stop()
 
-    def test_identify_precedes_execute(self, strict: ScriptedFunctions) -> None:
+    def test_identify_precedes_execute(self, four_eyes_script: ScriptedFunctions) -> None:
         late = [errors.IdentityUnknown("not yet")] * 5
-        strict.responses["identify"] = [*late, *strict.responses["identify"]]
-        ended, states = strict.run()
+        four_eyes_script.responses["identify"] = [*late, *four_eyes_script.responses["identify"]]
+        ended, states = four_eyes_script.run()
         assert ended["status"] == "SUCCEEDED"
         assert states[2:5] == ["CheckDecision", "Identify", "Execute"]
         assert json.loads(ended["output"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
@@ -236,19 +236,19 @@ class TestFourEyes:
         "error", [errors.NotAllowed, errors.IdentityUnknown, errors.UnverifiedInvocationError]
     )
     def test_failed_identification_prevents_execution(
-        self, strict: ScriptedFunctions, error: type[Exception]
+        self, four_eyes_script: ScriptedFunctions, error: type[Exception]
     ) -> None:
-        strict.responses["identify"] = [error("no")]
-        ended, states = strict.run()
+        four_eyes_script.responses["identify"] = [error("no")]
+        ended, states = four_eyes_script.run()
         assert (ended["error"], states[-2:]) == (error.__name__, ["NotifyFailed", "Failed"])
-        assert "execute" not in strict.interpreter.calls
+        assert "execute" not in four_eyes_script.interpreter.calls
 
     @pytest.mark.parametrize("response", ["reject", "cancel"])
-    def test_rejection_skips_identification(self, strict: ScriptedFunctions, response: str) -> None:
-        strict.decision = response
-        ended, _ = strict.run()
+    def test_rejection_skips_identification(self, four_eyes_script: ScriptedFunctions, response: str) -> None:
+        four_eyes_script.decision = response
+        ended, _ = four_eyes_script.run()
         assert ended["status"] == "SUCCEEDED"
-        assert "identify" not in strict.interpreter.calls
+        assert "identify" not in four_eyes_script.interpreter.calls
 
 
 class TestDecisions:
@@ -266,7 +266,9 @@ class TestDecisions:
 
 class TestWithRealHandlers:
     @pytest.fixture
-    def whole(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Any, Interpreter]]:
+    def interpreted_gate(
+        self, gate: Any, monkeypatch: pytest.MonkeyPatch
+    ) -> Iterator[tuple[Any, Interpreter]]:
         monkeypatch.setattr(type(gate.states), "handle_request", lambda self, operation, arguments: None)
         monkeypatch.setattr(
             "driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5)
@@ -288,8 +290,8 @@ class TestWithRealHandlers:
         interpreter.wait_until(lambda: "requestApproval" in interpreter.calls)
         return output["plan"], output["run"]["ExecutionArn"]
 
-    def test_approved_resource_is_reverted(self, whole: tuple[Any, Interpreter]) -> None:
-        gate, interpreter = whole
+    def test_approved_resource_is_reverted(self, interpreted_gate: tuple[Any, Interpreter]) -> None:
+        gate, interpreter = interpreted_gate
         plan, run = self.open_run(interpreter)
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         payload = {
@@ -305,9 +307,9 @@ class TestWithRealHandlers:
         assert outcome["ending"] == "reverted"
 
     def test_waiting_execution_shows_changes_and_a_working_decision(
-        self, whole: tuple[Any, Interpreter]
+        self, interpreted_gate: tuple[Any, Interpreter]
     ) -> None:
-        gate, interpreter = whole
+        gate, interpreter = interpreted_gate
         _, run = self.open_run(interpreter)
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
@@ -316,8 +318,10 @@ class TestWithRealHandlers:
         assert interpreter.wait_for_end(run)["status"] == "SUCCEEDED"
         assert gate.live("Orders") == 30
 
-    def test_directly_started_run_is_rejected_and_reported(self, whole: tuple[Any, Interpreter]) -> None:
-        gate, interpreter = whole
+    def test_directly_started_run_is_rejected_and_reported(
+        self, interpreted_gate: tuple[Any, Interpreter]
+    ) -> None:
+        gate, interpreter = interpreted_gate
         plan, run = self.open_run(interpreter)
         forged = {**REQUEST, "planId": plan["planId"], "number": 2, "request": run}
         forged_run = interpreter.start("run", forged, name=f"{plan['planId']}-2")

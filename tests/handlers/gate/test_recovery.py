@@ -184,10 +184,10 @@ class TestProgress:
         assert gate.calls.writes == []
 
     @pytest.fixture
-    def one_by_one(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def sequential_reverts(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("driftwarden.remediation.approval.executor.DEFAULT_CONCURRENCY", 1)
 
-    @pytest.mark.usefixtures("one_by_one")
+    @pytest.mark.usefixtures("sequential_reverts")
     def test_deadline_stops_between_resources_and_retry_resumes(
         self, gate: Any, plan: dict[str, Any]
     ) -> None:
@@ -199,7 +199,7 @@ class TestProgress:
         assert gate.execute(plan) == {"results": {"reverted": 2}}
         assert gate.calls.writes == ["SetQueueAttributes orders", "SetQueueAttributes returns"]
 
-    @pytest.mark.usefixtures("one_by_one")
+    @pytest.mark.usefixtures("sequential_reverts")
     def test_a_run_that_is_stopped_stops_between_resources(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -11,7 +11,7 @@ CONFLICT_WARNING = "stack Shed records another value of VisibilityTimeout for th
 
 
 @pytest.fixture
-def shared(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+def gate_with_shared_queues(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Another stack that allows reverts records the same queues, with another time-out."""
     watched: dict[str, Any] = {"us-east-1/Shop": {}, "us-east-1/Shed": {}, "eu-west-1/Shed": {}}
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps(watched))
@@ -27,31 +27,37 @@ def get_conflict_warnings(gate: Any) -> list[str]:
     return [text for text in resource["warnings"] if "another value" in text]
 
 
-def test_plan_and_notification_warn_about_other_stack(shared: Any) -> None:
-    (warning,) = get_conflict_warnings(shared)
+def test_plan_and_notification_warn_about_other_stack(gate_with_shared_queues: Any) -> None:
+    (warning,) = get_conflict_warnings(gate_with_shared_queues)
     assert warning.startswith(CONFLICT_WARNING)
-    (notification,) = shared.harness.alerts()
+    (notification,) = gate_with_shared_queues.harness.alerts()
     assert CONFLICT_WARNING in json.dumps(notification)
 
 
-def test_same_value_gives_no_warning(shared: Any) -> None:
-    shared.record("Shed")
-    assert get_conflict_warnings(shared) == []
+def test_same_value_gives_no_warning(gate_with_shared_queues: Any) -> None:
+    gate_with_shared_queues.record("Shed")
+    assert get_conflict_warnings(gate_with_shared_queues) == []
 
 
-def test_other_stack_need_not_be_watched(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_other_stack_need_not_be_watched(
+    gate_with_shared_queues: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {}}))
-    assert len(get_conflict_warnings(shared)) == 1
+    assert len(get_conflict_warnings(gate_with_shared_queues)) == 1
 
 
-def test_unreadable_sibling_state_does_not_block_plan(shared: Any) -> None:
-    shared.harness.s3.put_object(Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{")
-    assert get_conflict_warnings(shared) == []
+def test_unreadable_sibling_state_does_not_block_plan(gate_with_shared_queues: Any) -> None:
+    gate_with_shared_queues.harness.s3.put_object(
+        Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{"
+    )
+    assert get_conflict_warnings(gate_with_shared_queues) == []
 
 
-def test_a_plan_without_drift_reads_no_other_state(shared: Any) -> None:
-    shared.drift("Orders", seconds=30)
-    shared.plan()
-    read = [arguments["Key"] for name, arguments in shared.calls.recorded if name == "GetObject"]
+def test_a_plan_without_drift_reads_no_other_state(gate_with_shared_queues: Any) -> None:
+    gate_with_shared_queues.drift("Orders", seconds=30)
+    gate_with_shared_queues.plan()
+    read = [
+        arguments["Key"] for name, arguments in gate_with_shared_queues.calls.recorded if name == "GetObject"
+    ]
     assert "cdkd/Shop/us-east-1/state.json" in read
     assert "cdkd/Shed/us-east-1/state.json" not in read

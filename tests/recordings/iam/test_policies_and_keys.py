@@ -88,7 +88,7 @@ def test_policy_without_principal_is_unsupported(
 
 
 @pytest.fixture
-def managed(responses: StubResponses) -> StubResponses:
+def managed_policy(responses: StubResponses) -> StubResponses:
     responses["iam:GetPolicy"] = {"Policy": {"PolicyName": "app", "Path": "/", "DefaultVersionId": "v7"}}
     responses["iam:GetPolicyVersion"] = {"PolicyVersion": {"VersionId": "v7", "Document": ALLOW}}
     responses["iam:ListEntitiesForPolicy"] = [
@@ -100,7 +100,7 @@ def managed(responses: StubResponses) -> StubResponses:
 
 
 def test_managed_policy_has_default_version_and_attachments(
-    managed: StubResponses, read: ResourceReader
+    managed_policy: StubResponses, read: ResourceReader
 ) -> None:
     assert assert_live(read("AWS::IAM::ManagedPolicy", ARN)) == {
         "ManagedPolicyName": "app",
@@ -112,19 +112,19 @@ def test_managed_policy_has_default_version_and_attachments(
         "Users": [],
         "Tags": [{"Key": "team", "Value": "red"}],
     }
-    assert managed.get_requests("iam:GetPolicyVersion") == [{"PolicyArn": ARN, "VersionId": "v7"}]
+    assert managed_policy.get_requests("iam:GetPolicyVersion") == [{"PolicyArn": ARN, "VersionId": "v7"}]
 
 
 def test_managed_policy_without_default_version_has_no_document(
-    managed: StubResponses, read: ResourceReader
+    managed_policy: StubResponses, read: ResourceReader
 ) -> None:
-    managed["iam:GetPolicy"] = {"Policy": {"PolicyName": "app"}}
+    managed_policy["iam:GetPolicy"] = {"Policy": {"PolicyName": "app"}}
     assert "PolicyDocument" not in assert_live(read("AWS::IAM::ManagedPolicy", ARN))
-    assert managed.get_requests("iam:GetPolicyVersion") == []
+    assert managed_policy.get_requests("iam:GetPolicyVersion") == []
 
 
-def test_not_found_attachments_are_omitted(managed: StubResponses, read: ResourceReader) -> None:
-    managed.add_error("iam:ListEntitiesForPolicy", "NoSuchEntity", status=404)
+def test_not_found_attachments_are_omitted(managed_policy: StubResponses, read: ResourceReader) -> None:
+    managed_policy.add_error("iam:ListEntitiesForPolicy", "NoSuchEntity", status=404)
     assert set(assert_live(read("AWS::IAM::ManagedPolicy", ARN))).isdisjoint({"Groups", "Roles", "Users"})
 
 

@@ -150,11 +150,11 @@ def test_ca_bundle_is_loaded_once(
     loads: list[str] = []
     load = ssl.SSLContext.load_verify_locations
 
-    def counted(context: ssl.SSLContext, *bundle: Any) -> None:
+    def record_load(context: ssl.SSLContext, *bundle: Any) -> None:
         loads.append(bundle[0])
         load(context, *bundle)
 
-    monkeypatch.setattr(ssl.SSLContext, "load_verify_locations", counted)
+    monkeypatch.setattr(ssl.SSLContext, "load_verify_locations", record_load)
     authority = CertificateAuthority.create(tmp_path, "trusted")
     endpoint = servers.start(authority.issue(LOCALHOST))
     clients = [make_client(endpoint, authority) for _ in range(2)]

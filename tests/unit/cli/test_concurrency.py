@@ -26,12 +26,14 @@ def test_preserves_order() -> None:
 def test_streams_run_concurrently() -> None:
     barrier = threading.Barrier(2, timeout=60)
 
-    def meeting(name: str) -> Iterator[str]:
+    def yield_after_barrier(name: str) -> Iterator[str]:
         barrier.wait()
         yield name
 
     assert list(
-        chain_concurrently(map(meeting, "ab"), max_workers=2, buffer_size=1, stop_event=threading.Event())
+        chain_concurrently(
+            map(yield_after_barrier, "ab"), max_workers=2, buffer_size=1, stop_event=threading.Event()
+        )
     ) == ["a", "b"]
 
 
@@ -50,13 +52,13 @@ def test_buffer_is_bounded() -> None:
 
 
 def test_error_is_raised_in_order_and_stops_workers() -> None:
-    def broken() -> Iterator[str]:
+    def yield_then_raise() -> Iterator[str]:
         yield "b0"
         raise ValueError("no more")
 
     stop_event = threading.Event()
     actual = chain_concurrently(
-        (_generate("a", 2), broken(), _generate("c", 10_000)),
+        (_generate("a", 2), yield_then_raise(), _generate("c", 10_000)),
         max_workers=3,
         buffer_size=2,
         stop_event=stop_event,
@@ -70,11 +72,13 @@ def test_error_is_raised_in_order_and_stops_workers() -> None:
 def test_close_stops_workers() -> None:
     stop_event = threading.Event()
 
-    def endless() -> Iterator[int]:
+    def yield_until_stopped() -> Iterator[int]:
         while not stop_event.is_set():
             yield 1
 
-    actual = chain_concurrently((endless(), endless()), max_workers=2, buffer_size=2, stop_event=stop_event)
+    actual = chain_concurrently(
+        (yield_until_stopped(), yield_until_stopped()), max_workers=2, buffer_size=2, stop_event=stop_event
+    )
     next(actual)
     actual.close()
     assert stop_event.is_set()

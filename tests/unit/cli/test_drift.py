@@ -317,11 +317,11 @@ def test_ignore_rules_load_concurrently_with_listing(run: CliRunner, monkeypatch
     for name in ("load_ignore_rules", "select"):
         real = getattr(StateStore, name)
 
-        def meet(*args: Any, real: Any = real, **kwargs: Any) -> Any:
+        def wait_for_barrier(*args: Any, real: Any = real, **kwargs: Any) -> Any:
             barrier.wait(60)
             return real(*args, **kwargs)
 
-        monkeypatch.setattr(StateStore, name, meet)
+        monkeypatch.setattr(StateStore, name, wait_for_barrier)
     assert run("drift", "--json").status == 1
 
 

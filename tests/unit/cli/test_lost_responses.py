@@ -73,14 +73,14 @@ class FaultInjector:
             is_target = len(self.writes) == self._number
             return self._fault(self, send, request.url) if is_target else send()
 
-        def converted(http: Any, model: Any) -> Any:
+        def convert_response(http: Any, model: Any) -> Any:
             if self._replacement:
                 names = ("status_code", "headers", "body")
                 return {**dict(zip(names, self._replacement, strict=True)), "context": {}}
             return convert(http, model)
 
         monkeypatch.setattr(Endpoint, "_do_get_response", get_response)
-        monkeypatch.setattr("botocore.endpoint.convert_to_response_dict", converted)
+        monkeypatch.setattr("botocore.endpoint.convert_to_response_dict", convert_response)
 
     def inject_at(self, number: int, fault: Any = drop_request) -> None:
         """Reset the count and fail the write with this 1-based number; 0 disables faults."""

@@ -363,12 +363,12 @@ def _count_reads(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
     reads: Counter[str] = Counter()
     call = botocore.client.BaseClient._make_api_call
 
-    def counted(client: Any, operation: str, parameters: Any) -> Any:
+    def count_reads(client: Any, operation: str, parameters: Any) -> Any:
         if operation == "GetQueueAttributes":
             reads[parameters["QueueUrl"].rpartition("/")[2]] += 1
         return call(client, operation, parameters)
 
-    monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", counted)
+    monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", count_reads)
     return reads
 
 
@@ -410,10 +410,10 @@ def test_revert_reports_progress(run: CliRunner, monkeypatch: pytest.MonkeyPatch
     reported: list[tuple[str, int, int]] = []
 
     @contextmanager
-    def watched(_: ConsoleOutput, description: str) -> Iterator[Callable[[int, int], None]]:
+    def record_progress(_: ConsoleOutput, description: str) -> Iterator[Callable[[int, int], None]]:
         yield lambda done, total: reported.append((description, done, total))
 
-    monkeypatch.setattr(ConsoleOutput, "show_progress", watched)
+    monkeypatch.setattr(ConsoleOutput, "show_progress", record_progress)
     assert run("drift", "Shop", "--revert", "--yes").status == 0
     assert reported[-3:] == [("reverting Shop", number, 2) for number in range(3)]
 

@@ -18,13 +18,13 @@ LAZY_MODULES = {
 
 
 @pytest.fixture(scope="module")
-def loaded() -> frozenset[str]:
+def loaded_modules() -> frozenset[str]:
     program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.detect; print(*sys.modules)"
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     return frozenset(result.stdout.split())
 
 
 @pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
-def test_detection_does_not_import_module(module: str, reason: str, loaded: frozenset[str]) -> None:
-    assert "driftwarden.scan.stack" in loaded
-    assert module not in loaded, reason
+def test_detection_does_not_import_module(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
+    assert "driftwarden.scan.stack" in loaded_modules
+    assert module not in loaded_modules, reason

@@ -164,10 +164,10 @@ def test_policy_normalization_is_idempotent(listed: Any) -> None:
 @fast_settings
 @given(st.lists(st.integers(0, 5), max_size=8), st.lists(st.integers(0, 5), max_size=8))
 def test_unmatched_elements_are_the_multiset_difference(left: Any, right: Any) -> None:
-    def same(a: Any, b: Any) -> Any:
+    def is_equal(a: Any, b: Any) -> Any:
         return a == b
 
-    missing, extra = find_unmatched(left, right, same)
+    missing, extra = find_unmatched(left, right, is_equal)
     assert sorted([*missing, *right]) == sorted([*left, *extra])
     assert not set(missing) & set(extra)
 

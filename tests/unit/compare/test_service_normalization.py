@@ -391,16 +391,16 @@ def test_scalar_lists_are_unordered_with_observed_baseline(diff: Diff) -> None:
     ],
 )  # fmt: skip
 def test_execution_order_is_significant(diff: Diff, resource_type: str, template: dict[str, Any]) -> None:
-    def turned(value: Any) -> Any:
+    def reverse_lists(value: Any) -> Any:
         if isinstance(value, dict):
-            return {key: turned(item) for key, item in value.items()}
+            return {key: reverse_lists(item) for key, item in value.items()}
         if isinstance(value, list):
-            return [turned(item) for item in reversed(value)]
+            return [reverse_lists(item) for item in reversed(value)]
         document = isinstance(value, str) and value.startswith("{")
-        return json.dumps(turned(json.loads(value))) if document else value
+        return json.dumps(reverse_lists(json.loads(value))) if document else value
 
     for observed in (None, template):
-        assert diff(resource_type, template, turned(template), observed=observed).changes
+        assert diff(resource_type, template, reverse_lists(template), observed=observed).changes
 
 
 def test_document_types_and_keys_are_significant(diff: Diff) -> None:
@@ -424,9 +424,12 @@ def test_warm_throughput_is_drift_only_if_it_is_lower(diff: Diff) -> None:
 
 @pytest.mark.parametrize("names", [[{"a": 1}, {"a": 2}], [["x"], ["y"]], [None, "x"], ["x", "x"]])
 def test_elements_without_identity_are_ordered(diff: Diff, names: list[Any]) -> None:
-    def pushes(*order: int) -> dict[str, Any]:
+    def build_push_triggers(*order: int) -> dict[str, Any]:
         push = [{"Name": names[number], "Tags": {"Includes": [str(number)]}} for number in order]
         return {"Triggers": [{"ProviderType": "CodeStar", "GitConfiguration": {"Push": push}}]}
 
-    assert diff("AWS::CodePipeline::Pipeline", pushes(0, 1), pushes(0, 1)).changes == ()
-    assert diff("AWS::CodePipeline::Pipeline", pushes(0, 1), pushes(1, 0)).changes
+    assert (
+        diff("AWS::CodePipeline::Pipeline", build_push_triggers(0, 1), build_push_triggers(0, 1)).changes
+        == ()
+    )
+    assert diff("AWS::CodePipeline::Pipeline", build_push_triggers(0, 1), build_push_triggers(1, 0)).changes

@@ -91,11 +91,11 @@ def test_updates_are_batched_and_capped_per_scan(scan: SinkHarness, monkeypatch:
     client = scan.destinations.clients.retrying_client("securityhub", "us-east-1")
     real, sizes = client.batch_import_findings, []
 
-    def counted(**arguments: Any) -> Any:
+    def record_batch_size(**arguments: Any) -> Any:
         sizes.append(len(arguments["Findings"]))
         return real(**arguments)
 
-    monkeypatch.setattr(client, "batch_import_findings", counted)
+    monkeypatch.setattr(client, "batch_import_findings", record_batch_size)
     assert scan(*many).problems == ()
     assert sizes == [2, 2, 1]
     scan(*many)
@@ -145,12 +145,12 @@ class TestDeliveryFailure:
         client = scan.destinations.clients.retrying_client("securityhub", "us-east-1")
         sent: list[list[str]] = []
 
-        def refusing(**arguments: Any) -> Any:
+        def reject_first(**arguments: Any) -> Any:
             sent.append([item["Id"] for item in arguments["Findings"]])
             refused = {"Id": sent[-1][0], "ErrorCode": "InvalidInput", "ErrorMessage": "no"}
             return {"FailedCount": 1, "SuccessCount": 1, "FailedFindings": [refused]}
 
-        monkeypatch.setattr(client, "batch_import_findings", refusing)
+        monkeypatch.setattr(client, "batch_import_findings", reject_first)
         delivery = scan(make_drifted(), make_drifted("Other"))
         assert "1 findings were rejected; first error: InvalidInput: no" in delivery.problems[0]
         scan(make_drifted(), make_drifted("Other"))
@@ -186,11 +186,11 @@ class TestEvents:
         client = scan.destinations.clients.retrying_client("events", "us-east-1")
         real = client.put_events
 
-        def measured(**arguments: Any) -> Any:
+        def record_request_size(**arguments: Any) -> Any:
             sizes.append(sum(len(entry["Detail"].encode()) for entry in arguments["Entries"]))
             return real(**arguments)
 
-        monkeypatch.setattr(client, "put_events", measured)
+        monkeypatch.setattr(client, "put_events", record_request_size)
         scan(
             *(
                 make_drifted("\N{GRINNING FACE}" * 900 + str(n), "\u00e9" * 9_000, "P" * 900)

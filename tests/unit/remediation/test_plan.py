@@ -364,11 +364,11 @@ def test_digest_ignores_read_only_properties() -> None:
 def test_digest_is_independent_of_secret_values() -> None:
     observed = {"Environment": {"Variables": {"API_TOKEN": "x", "P": "{{resolve:ssm-secure:/p}}"}}}
 
-    def one(token: str, other: str) -> str:
+    def digest_variables(token: str, other: str) -> str:
         live = {"Environment": {"Variables": {"API_TOKEN": token, "P": other}}}
         return digest_live(live, observed, "AWS::Lambda::Function")
 
-    assert one("first-token", "first-value") == one("second-token", "second-value")
+    assert digest_variables("first-token", "first-value") == digest_variables("second-token", "second-value")
 
 
 def test_a_refused_reference_makes_the_resource_unresolvable() -> None:

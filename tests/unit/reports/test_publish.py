@@ -73,11 +73,11 @@ def test_store_is_idempotent(destinations: SimpleNamespace, document: Factory) -
 def test_every_request_sets_expected_bucket_owner(destinations: SimpleNamespace, document: Factory) -> None:
     owners: list[tuple[str, str | None]] = []
 
-    def note(params: dict[str, Any], model: Any, **_: Any) -> None:
+    def record_owner(params: dict[str, Any], model: Any, **_: Any) -> None:
         owners.append((model.name, params.get("ExpectedBucketOwner")))
 
     bucket = ReportBucket(destinations.clients, "reports", owner="123456789012")
-    bucket.client.meta.events.register("provide-client-params.s3.*", note)
+    bucket.client.meta.events.register("provide-client-params.s3.*", record_owner)
     bucket.store(document())
     history_store.update_history(
         bucket,

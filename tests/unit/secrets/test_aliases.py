@@ -242,12 +242,16 @@ def test_document_is_masked_as_string_and_as_object(
     record = make_record({"KeyPolicy": policy, "Description": "d"}, resource_type=KEY)
     baseline = resolve_with(record, pw=CURRENT)
 
-    def held(sid: str, action: str = "kms:*") -> dict[str, Any]:
+    def build_key_policy(sid: str, action: str = "kms:*") -> dict[str, Any]:
         return {**POLICY, "Statement": [{"Sid": sid, "Effect": "Allow", "Action": action}]}
 
-    for aws in (held(CURRENT), json.dumps(held(CURRENT))):
+    for aws in (build_key_policy(CURRENT), json.dumps(build_key_policy(CURRENT))):
         assert get_masked_changes(record, baseline, {"KeyPolicy": aws, "Description": "d"}) == ()
-    for aws in (held(OTHER), json.dumps(held(OTHER)), held(CURRENT, "kms:Get*")):
+    for aws in (
+        build_key_policy(OTHER),
+        json.dumps(build_key_policy(OTHER)),
+        build_key_policy(CURRENT, "kms:Get*"),
+    ):
         result = get_masked_changes(record, baseline, {"KeyPolicy": aws, "Description": "d"})
         assert result
         assert CURRENT not in dump_text(result)

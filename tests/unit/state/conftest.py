@@ -173,9 +173,9 @@ def calls(clients: Clients) -> list[tuple[str, dict[str, Any]]]:
     """Every S3 call made through `clients`: operation and parameters."""
     seen: list[tuple[str, dict[str, Any]]] = []
 
-    def note(params: dict[str, Any], model: Any, **_: Any) -> None:
+    def record_call(params: dict[str, Any], model: Any, **_: Any) -> None:
         seen.append((model.name, dict(params)))
 
     for client in (clients.retrying_client("s3"), clients.single_attempt_client("s3")):
-        client.meta.events.register("provide-client-params.s3", note)
+        client.meta.events.register("provide-client-params.s3", record_call)
     return seen

@@ -41,7 +41,7 @@ class ScanResult:
     message: str = ""
     report: ScanReport | None = None
 
-    def as_json(self) -> dict[str, Any]:
+    def to_json(self) -> dict[str, Any]:
         report = json.loads(self.report.to_json_bytes()) if self.report else None
         return {"name": self.name, "exitStatus": self.exit_status, "message": self.message, "report": report}
 
@@ -61,7 +61,7 @@ def scan_now(deployment: Deployment, patterns: Sequence[str], out: ConsoleOutput
             for line in () if out.json else _format_result(deployment, result):
                 out.print_line(line)
     if out.json:
-        out.print_json([result.as_json() for result in results])
+        out.print_json([result.to_json() for result in results])
     return combine_exit_codes(*(result.exit_status for result in results))
 
 

@@ -186,10 +186,10 @@ def becomes(*values: str) -> ChangePredicate:
     """Build a predicate that matches a change to one of these values, ignoring case."""
     targets = frozenset(value.lower() for value in values)
 
-    def condition(before: Any, after: Any) -> bool:
+    def matches(before: Any, after: Any) -> bool:
         return _to_lowercase(after) in targets and _to_lowercase(before) not in targets
 
-    return condition
+    return matches
 
 
 def changes_from(*values: str) -> ChangePredicate:

@@ -240,7 +240,7 @@ class ReadContext:
         operation: str,
         params: Mapping[str, Any],
         absent: tuple[str, ...],
-        pages_of: str,
+        paginate_path: str,
         region: str,
     ) -> Any:
         declared = self._declared_calls[operation]
@@ -251,7 +251,7 @@ class ReadContext:
         self.called_operations.append(f"{service}:{operation}")
         for retries_left in range(_THROTTLE_RETRIES, -1, -1):
             try:
-                return self._send(service, declared, params, pages_of, call_region)
+                return self._send(service, declared, params, paginate_path, call_region)
             except ClientError as error:
                 code = get_error_code(error)
                 if _matches_code(error, code, absent):
@@ -269,7 +269,7 @@ class ReadContext:
         raise AssertionError("unreachable: the last attempt returns or raises")
 
     def _send(
-        self, service: str, declared: Call, params: Mapping[str, Any], pages_of: str, region: str
+        self, service: str, declared: Call, params: Mapping[str, Any], paginate_path: str, region: str
     ) -> Any:
         if not hasattr(self.access.clients.retrying_client(service, region), xform_name(declared.operation)):
             operation = f"{service}:{declared.operation}"
@@ -278,11 +278,11 @@ class ReadContext:
                 operation=operation,
                 code="OutdatedBotocore",
             )
-        if not pages_of:
+        if not paginate_path:
             return self.access.request(service, declared.operation, params, region)
         tokens = declared.paginate if isinstance(declared.paginate, tuple) else None
         joined = _merge_pages(
-            self.access.paginate(service, declared.operation, params, region, tokens), pages_of
+            self.access.paginate(service, declared.operation, params, region, tokens), paginate_path
         )
         return declared.default if joined is ABSENT else joined
 

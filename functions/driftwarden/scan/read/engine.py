@@ -208,12 +208,12 @@ def _send_call(
     call: Call, context: ReadContext, params: Mapping[str, Any], absent: tuple[str, ...] = ()
 ) -> Any:
     part = call.result_path if call.result_path and isinstance(call.result_path, str) else ALL_LISTS
-    pages_of = part if call.paginate else ""
+    paginate_path = part if call.paginate else ""
     response = context.call(
         call.operation,
         params,
         not_configured_codes=absent or call.not_configured_codes,
-        paginate_path=pages_of,
+        paginate_path=paginate_path,
     )
     if isinstance(response, dict):
         response.pop("ResponseMetadata", None)

@@ -146,7 +146,7 @@ def test_retried_start_reuses_execution_name() -> None:
     client = boto3.client("stepfunctions", region_name="eu-central-1", **KEYS)
     sent: list[dict[str, Any]] = []
 
-    def lost(request: Any, **_: Any) -> Any:
+    def lose_first_response(request: Any, **_: Any) -> Any:
         sent.append(json.loads(request.body))
         if len(sent) == 1:
             raise ConnectionClosedError(endpoint_url=request.url)
@@ -154,7 +154,7 @@ def test_retried_start_reuses_execution_name() -> None:
         response = json.dumps({"output": json.dumps({"plan": {}}), **payload}).encode()
         return AWSResponse(request.url, 200, {}, RawResponse(response))
 
-    client.meta.events.register("before-send.sfn", lost)
+    client.meta.events.register("before-send.sfn", lose_first_response)
     service = FakeService()
     clients: Any = SimpleNamespace(
         retrying_client=lambda name, region=None: client if name != "sts" else service

@@ -238,7 +238,7 @@ def _identify_entry(entry: Child) -> str:
     return f"{direction}:{entry.get('RuleNumber')}"
 
 
-def _admits_anyone(entry: Child) -> bool:
+def _allows_public_ingress(entry: Child) -> bool:
     source = entry.get("CidrBlock") or entry.get("Ipv6CidrBlock")
     return entry.get("RuleAction") == "allow" and not entry.get("Egress") and source in _ANYWHERE
 
@@ -266,7 +266,7 @@ NETWORK_ACL_CHILDREN = (
         created_by="CreateNetworkAclEntry",
         level=SeverityLevel.HIGH,
         effect="An added entry changes which traffic is allowed",
-        is_public=_admits_anyone,
+        is_public=_allows_public_ingress,
         removal=Removal(
             Write(
                 "DeleteNetworkAclEntry",

@@ -116,12 +116,12 @@ def _build_health_check_default(
 ) -> Callable[[Mapping[str, Any]], Any]:
     """Build a function that selects a health check default by target type and protocol."""
 
-    def default(group: Mapping[str, Any]) -> Any:
+    def get_default(group: Mapping[str, Any]) -> Any:
         if group.get("TargetType") == "lambda":
             return for_lambda
         return by_protocol.get(group.get("Protocol", ""), fallback)
 
-    return default
+    return get_default
 
 
 def _get_default_path(group: Mapping[str, Any]) -> str:

@@ -20,14 +20,14 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as
 def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
     """Build request parameters, adding CatalogId if the template declares one."""
 
-    def params(context: ResourceRead) -> Any:
+    def build_params(context: ResourceRead) -> Any:
         catalog = context.get("props.CatalogId", "")
         has_catalog = (
             isinstance(catalog, str | int | float) and not isinstance(catalog, bool) and catalog != ""
         )
         return context.fill(fields | {"CatalogId": str(catalog)} if has_catalog else fields)
 
-    return params
+    return build_params
 
 
 _DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), style="whole")

@@ -70,7 +70,7 @@ def _build_details_batch(kind: str, **extra_responses: Callable[[Any, Any], Any]
     """
     inline = f"{kind}PolicyList"
 
-    def document(item: Any, request: Mapping[str, Any]) -> Any:
+    def find_document(item: Any, request: Mapping[str, Any]) -> Any:
         matches = (policy for policy in item[inline] if policy["PolicyName"] == request["PolicyName"])
         return next(matches, ABSENT)
 
@@ -84,7 +84,7 @@ def _build_details_batch(kind: str, **extra_responses: Callable[[Any, Any], Any]
                 "AttachedPolicies": item["AttachedManagedPolicies"]
             },
             f"List{kind}Policies": lambda item, _: {"PolicyNames": pluck("PolicyName")(item[inline])},
-            f"Get{kind}Policy": document,
+            f"Get{kind}Policy": find_document,
             **extra_responses,
         },
         paginate=True,

@@ -55,9 +55,9 @@ def find_sibling_group_memberships(record: ResourceState, stack: SiblingLookup) 
 def build_attachment_finder(kind: str) -> OwnedElementsFinder:
     """Build a finder for the stack's principals of `kind` that list a policy in ManagedPolicyArns."""
 
-    def owner(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    def find_principals(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         for sibling in stack.find_by_type(f"AWS::IAM::{kind}"):
             if record.physical_id in list_or_empty(sibling.properties.get("ManagedPolicyArns")):
                 yield sibling.physical_id
 
-    return owner
+    return find_principals
