@@ -124,7 +124,7 @@ def _load_entry(bucket: ReportBucket, run: str, reminders: ReminderIntervals, ro
             stored = update_history(bucket, stack, stored, lambda latest: mark_sending(latest, pending, run))
         except PublishError as error:
             logger.warning("%s", error)
-            # The stored history still has these findings as alerted, so their return would be silent.
+            # The stored history still has these findings as alerted, so a recurrence would not alert.
             pending = replace(pending, over=())
     return _DigestEntry(row=row, pending=pending, stored=stored)
 

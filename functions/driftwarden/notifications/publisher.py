@@ -217,7 +217,7 @@ class ReportPublisher:
         if stored and (saved := self._try(partial(save, stored, update), problems)):
             return _RecordedScan(before=before, after=saved.history, changes=changes, saved=saved)
         after = update(before)
-        # The stored history still has these findings as alerted, so their return would be silent.
+        # The stored history still has these findings as alerted, so a recurrence would not alert.
         return _RecordedScan(before=before, after=after, changes=replace(changes, over=()), saved=None)
 
     def _record_deliveries(

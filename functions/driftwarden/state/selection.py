@@ -104,7 +104,7 @@ def _select_by_name(stacks: Sequence[StackRef], name: str, region: str | None) -
         raise StateNotFound(
             f"Stack {format_untrusted(name)} has no state in {format_untrusted(region)}. "
             f"It has state in: {regions}. "
-            "Use --stack-region."
+            "Select one with --stack-region."
         )
     if len(matches) > 1:
         raise UsageError(

@@ -117,7 +117,7 @@ def find_alertable_changes(
     suppressed = groups.pop("suppressed", [])
     has_drift = any(f.is_drift and f.type and is_in_scope(f) for f in history.open_findings)
     if not has_drift and (history.pending_notices or groups.keys() - {"unchanged", "deferred", "unscanned"}):
-        # An alert that shows no drift ends every finding in the reader's mind.
+        # Subscribers take an alert without drift to mean that every finding is closed.
         groups["over"] += suppressed
     return AlertableChanges(
         **{name: tuple(findings) for name, findings in groups.items()}, notices=tuple(history.pending_notices)
