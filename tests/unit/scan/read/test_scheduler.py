@@ -107,14 +107,17 @@ def test_sub_call_exception_is_stored_in_its_future() -> None:
 
 def test_sleeping_jobs_do_not_block_others(monkeypatch: pytest.MonkeyPatch) -> None:
     scheduler, release = ReadScheduler(), threading.Event()
-    monkeypatch.setattr("driftwarden.scan.read.scheduler.time.sleep", lambda _: release.wait(10))
+    released: list[bool] = []
+    monkeypatch.setattr(
+        "driftwarden.scan.read.scheduler.time.sleep", lambda _: released.append(release.wait(30))
+    )
     services = ("sqs", "sns", "ssm", "logs", "kms", "ecr")
     waiting = [
         _make_job(service, lambda: scheduler.sleep(60), calls=9) for service in services for _ in range(8)
     ]
     assert len(waiting) > MAX_ACTIVE_THREADS
     scheduler.run_all([*waiting, _make_job("s3", release.set)])
-    assert release.is_set()
+    assert released == [True] * len(waiting)
 
 
 def test_unprocessed_events_of_an_earlier_run_are_discarded() -> None:
