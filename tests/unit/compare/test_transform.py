@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -36,3 +38,13 @@ def test_evaluation_is_thread_safe() -> None:
             lambda name: matches_transform(["$lowercase(Name)"], {"Name": name}, name.lower()), names
         )
     assert all(results)
+
+
+def test_first_evaluation_keeps_the_recursion_limit() -> None:
+    script = (
+        "import sys; from driftwarden.compare.canonical.transform import matches_transform; "
+        "limit = sys.getrecursionlimit(); "
+        "assert matches_transform(['$lowercase(Name)'], {'Name': 'A'}, 'a'); "
+        "assert sys.getrecursionlimit() == limit"
+    )
+    subprocess.run([sys.executable, "-c", script], check=True)

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Mapping
-from functools import lru_cache
+from functools import cache, lru_cache
 from threading import Lock
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 
+_EVALUATION_ERRORS: Final = (
+    ArithmeticError,
+    AttributeError,
+    LookupError,
+    RecursionError,
+    TypeError,
+    ValueError,
+)
 _EVALUATION_LOCK: Final = Lock()
 """Evaluation stores its input on the compiled expression, which all threads share."""
 
@@ -24,22 +33,29 @@ def matches_transform(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
     return any(_evaluate(expression, json_scope) == aws for expression in expressions)
 
 
-@lru_cache(maxsize=256)
-def _compile(expression: str) -> Any:
+@cache
+def _import_jsonata() -> Any:
+    """Import the library on first use, and restore the process's recursion limit, which it raises."""
+    limit = sys.getrecursionlimit()
     import jsonata
 
-    return jsonata.Jsonata(expression)
+    sys.setrecursionlimit(limit)
+    return jsonata
+
+
+@lru_cache(maxsize=256)
+def _compile(expression: str) -> Any:
+    return _import_jsonata().Jsonata(expression)
 
 
 def _evaluate(expression: str, scope: Any) -> Any:
     """Evaluate an expression, or return None if it fails on this input."""
-    from jsonata.jexception import JException
-
-    try:
-        with _EVALUATION_LOCK:
+    with _EVALUATION_LOCK:
+        errors = (_import_jsonata().JException, *_EVALUATION_ERRORS)
+        try:
             return _compile(expression).evaluate(scope)
-    except (JException, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
-        return None
+        except errors:
+            return None
 
 
 def _copy_json(value: Any) -> Any:
