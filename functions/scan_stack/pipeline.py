@@ -54,7 +54,7 @@ def run_scan(
     state_clients = create_state_clients(event, default_clients)
     store = StateStore(state_clients, bucket=event.state_bucket, prefix=event.state_prefix or DEFAULT_PREFIX)
     if skipped := postpone_if_deploying(
-        event, store.describe_active_lock(event.ref) if event.touched else ""
+        event, store.get_lock_status(event.ref).activity if event.touched else ""
     ):
         return skipped
     with ThreadPoolExecutor(2) as pool:
@@ -90,12 +90,11 @@ def run_scan(
     if not event.shard:
         # Shards skip this step: they must all use the same state version to be merged.
         state, report = rescan_if_deployed(state, report, store, scan_state)
-    report = replace(
-        report, during_deployment=report.during_deployment or store.describe_active_lock(event.ref)
-    )
+    lock = store.get_lock_status(event.ref)
+    report = replace(report, during_deployment=report.during_deployment or lock.activity)
     if skipped := postpone_if_deploying(event, report.during_deployment):
         return skipped
-    problems = (*report.corrupt_objects, rule_problem, state.acceptances_error)
+    problems = (*report.corrupt_objects, rule_problem, state.acceptances_error, lock.problem)
     report = replace(report, corrupt_objects=tuple(filter(None, problems)))
     attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
     return CompletedScan(report, attributor, rules)

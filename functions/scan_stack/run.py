@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
+from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed, StateNotFound
 from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
@@ -38,6 +38,7 @@ from scan_stack import pipeline
 from scan_stack.nested import forget_nested_stack, scan_with_nested
 from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan
 from scan_stack.response import build_response
+from scan_stack.session import create_security_hub_clients
 from scan_stack.shards import ShardCoordinator, ShardPlan
 from scan_stack.sinks import build_dispatcher
 
@@ -108,7 +109,8 @@ class ScanRunner:
         if isinstance(lease, LeaseHeld):
             reason = f"scan {lease.scan_id} of this stack is running; its lease expires at {lease.expires}"
             return self._skip(raw, SkippedScan(reason=reason, retry_later=self._is_partial))
-        notices = lease.notices if lease else ()
+        if lease:
+            self._publisher.unsaved = lease.unsaved
         try:
             with self._alert_before_timeout():
                 document = self._run_scan(raw)
@@ -117,19 +119,19 @@ class ScanRunner:
             attribute = (
                 self._attributor.attribute if self._attributor and self._environment.attribution else None
             )
-            dispatcher = build_dispatcher(self._environment, self._clients, self._attributor)
+            dispatcher = build_dispatcher(
+                self._environment, self._clients, self._get_stack_clients(raw, document), document.region
+            )
             role_denied = (
                 self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
             )
             mute: MuteMode = "account" if role_denied else "digest" if self._digest else ""
-            # Notices from the lease wait for a full scan, whose alert shows the whole stack.
             if not self._is_partial:
-                document = document.add_notices((*notices, *self._refresh_resource_index(document)))
+                document = document.add_notices(self._refresh_resource_index(document))
             self._publisher.nested = [ref.name for ref in self.nested] if self._tracks_nested else []
             delivery = self._publisher.publish(
                 document, attribute, dispatcher, mute=mute, inputs=self._inputs
             )
-            notices = (*(notices if self._is_partial else ()), *delivery.unsaved_notices)
             if self._role_arn and (role_denied or delivery.recovered):
                 self._report_account_access(self._role_arn, document)
             if role_denied and not delivery.failed:
@@ -139,9 +141,15 @@ class ScanRunner:
             self._save_snapshot(document)
             self._schedule_rescan(raw, delivery.deferred_ids)
         finally:
-            self._release_lease(lease, notices)
+            self._release_lease(lease)
         self._track_nested_stacks(document, delivery)
         return build_response(document, delivery)
+
+    def _get_stack_clients(self, raw: object, document: ScanReport) -> Clients | None:
+        """Return clients for the stack's account, if the scan succeeded or found the state missing."""
+        if document.error and document.error.error_class == StateNotFound.__name__:
+            return create_security_hub_clients(parse_event(raw, self._environment), self._clients)
+        return self._attributor.clients if self._attributor else None
 
     def _track_nested_stacks(self, document: ScanReport, delivery: PublishResult) -> None:
         """Keep scanning a nested stack that has disappeared, until its findings are closed."""
@@ -353,11 +361,11 @@ class ScanRunner:
             logger.warning("Could not acquire the scan lease: %s", error)
             return None
 
-    def _release_lease(self, lease: LeaseAcquired | None, notices: Sequence[Notice]) -> None:
+    def _release_lease(self, lease: LeaseAcquired | None) -> None:
         if lease is None:
             return
         try:
-            release_lease(self._bucket, self._stack, lease, notices)
+            release_lease(self._bucket, self._stack, lease, self._publisher.unsaved)
         except PublishError as error:
             logger.warning("%s", error)
 

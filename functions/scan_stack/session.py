@@ -76,6 +76,14 @@ def create_resource_clients(
     return scoped
 
 
+def create_security_hub_clients(event: ScanEvent, default_clients: Clients) -> Clients:
+    """Return clients for archiving the findings of a stack whose state is gone."""
+    if event.role_arn is None:
+        return default_clients
+    statement = {"Effect": "Allow", "Action": "securityhub:BatchImportFindings", "Resource": "*"}
+    return _create_clients(event, json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+
+
 def _create_clients(event: ScanEvent, policy: str) -> Clients:
     return Clients(
         region=event.region,

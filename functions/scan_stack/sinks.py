@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import Clients
-from driftwarden.scan.attribution.attributor import Attributor
 from runtime.function import ScannerEnvironment, redactor
 
 if TYPE_CHECKING:
@@ -14,12 +13,12 @@ if TYPE_CHECKING:
 
 
 def build_dispatcher(
-    environment: ScannerEnvironment, clients: Clients, attributor: Attributor | None
+    environment: ScannerEnvironment, clients: Clients, stack_clients: Clients | None, region: str
 ) -> SinkDispatcher | None:
     """Build the sink dispatcher, or return None if no sink is enabled.
 
-    Security Hub accepts findings only from the stack's account and region. It needs the scan's credentials
-    from `attributor`, so it is skipped after a failed scan.
+    Security Hub accepts findings only from the stack's account and region, so it is skipped without
+    `stack_clients`.
     """
     if not (environment.security_hub or environment.event_bus or environment.chat_topic_arn):
         return None
@@ -29,8 +28,8 @@ def build_dispatcher(
     from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 
     sinks: list[Sink] = []
-    if environment.security_hub and attributor:
-        sinks.append(SecurityHubSink(attributor.clients, attributor.state.ref.region))
+    if environment.security_hub and stack_clients:
+        sinks.append(SecurityHubSink(stack_clients, region))
     if environment.event_bus:
         sinks.append(EventBridgeSink(clients, environment.event_bus))
     return SinkDispatcher(

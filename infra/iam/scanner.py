@@ -75,15 +75,12 @@ def build_output_statements(
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to store and publish results, limited to the stack's own S3 keys."""
     stack = get_stack_id(watched)
-    latest, running = (
-        f"{outputs.reports}/{build_latest_key(stack)}",
-        f"{outputs.reports}/{build_lease_key(stack)}",
-    )
+    running = f"{outputs.reports}/{build_lease_key(stack)}"
     names = [f"{outputs.reports}/{build_resource_index_key(stack)}"] if watched.watch_events else []
-    yield _allow("WriteReports", ["s3:PutObject"], [*get_report_arns(watched, outputs), latest])
+    yield _allow("WriteReports", ["s3:PutObject"], list(get_report_arns(watched, outputs)))
     history_arns = [
         f"{outputs.reports}/{key(stack)}"
-        for key in (build_history_key, build_snapshot_key, build_snapshot_backup_key)
+        for key in (build_latest_key, build_history_key, build_snapshot_key, build_snapshot_backup_key)
     ]
     yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
     yield _allow_snapshot_key(watched, outputs)

@@ -160,10 +160,11 @@ class FleetInfrastructure(Construct):
             resources=self._get_document_arns("running", "accounts"),
         )
         yield iam.PolicyStatement(
-            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings", "memory")
+            actions=["s3:GetObject", "s3:PutObject"],
+            resources=self._get_document_arns("latest", "findings", "memory"),
         )
         yield iam.PolicyStatement(
-            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "latest")
+            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages")
         )
         yield iam.PolicyStatement(
             actions=["kms:Decrypt", "kms:GenerateDataKey"],

@@ -15,6 +15,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS
 from tests.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, make_write, shop
 
@@ -131,7 +132,8 @@ class TestDuringADeploy:
     ) -> None:
         statuses = iter(["", "the stack is locked"])
         monkeypatch.setattr(
-            "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: next(statuses)
+            "driftwarden.state.store.StateStore.get_lock_status",
+            lambda *_: LockStatus(activity=next(statuses)),
         )
         shop.edit("Orders")
         assert shop.scan("Orders")["postponed"] == 1

@@ -14,6 +14,7 @@ from moto.rds.models import rds_backends
 
 from driftwarden.core.model import ReadFailure
 from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.state.lock import LockStatus
 from tests.handlers.conftest import route_invokes_to_handler
 from tests.handlers.shop_stack import (
     CANARY,
@@ -134,7 +135,8 @@ def test_snapshot_is_not_saved_during_deploy(
     harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
-        "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "the stack is locked"
+        "driftwarden.state.store.StateStore.get_lock_status",
+        lambda *_: LockStatus(activity="the stack is locked"),
     )
     shop.scan()
     assert SNAPSHOT_KEY not in harness.stored()

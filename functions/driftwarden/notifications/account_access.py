@@ -54,20 +54,15 @@ class AccountAccessTracker:
         """
         key = build_account_key(self.role_arn)
         stored = get_versioned(self.bucket, key)
-        if stored.body is not None:
-            try:
-                alerted_at = _AlertMarker.model_validate_json(stored.body).alerted_at
-            except ValidationError:
-                reason += " " + preserve_corrupt(self.bucket, key, stored.body, self.corrupt_prefix)
-            else:
-                # A concurrent scan may have written a slightly later time.
-                if abs(now - parse_timestamp(alerted_at)) < REMINDER_INTERVAL:
-                    return
+        alerted_at, problem = self._parse_marker(key, stored.body)
+        # A concurrent scan may have written a slightly later time.
+        if alerted_at and abs(now - alerted_at) < REMINDER_INTERVAL:
+            return
         marker = _AlertMarker(alerted_at=format_timestamp(now)).model_dump(by_alias=True)
         if not put_if_unchanged(self.bucket, key, dumps(marker), stored.etag):
             return
         try:
-            self._publish("its stacks cannot be scanned", shorten(reason, _MAX_TEXT_LENGTH), "new")
+            self._publish("its stacks cannot be scanned", shorten(reason, _MAX_TEXT_LENGTH) + problem, "new")
         except PublishError:
             # The marker would otherwise suppress an alert that was never sent.
             delete_if_unchanged(self.bucket, key, None)
@@ -77,10 +72,22 @@ class AccountAccessTracker:
         """Publish a recovery alert if the role was previously reported as inaccessible."""
         key = build_account_key(self.role_arn)
         stored = get_versioned(self.bucket, key)
+        _, problem = self._parse_marker(key, stored.body)
         if stored.etag and delete_if_unchanged(self.bucket, key, stored.etag):
             self._publish(
-                "its stacks are scanned again", f"The role {self.role_arn} can be assumed again.", "resolved"
+                "its stacks are scanned again",
+                f"The role {self.role_arn} can be assumed again.{problem}",
+                "resolved",
             )
+
+    def _parse_marker(self, key: str, body: bytes | None) -> tuple[datetime | None, str]:
+        """Return the time of the last alert, or copy a corrupt marker and return text for the alert."""
+        if body is None:
+            return None, ""
+        try:
+            return parse_timestamp(_AlertMarker.model_validate_json(body).alerted_at), ""
+        except ValidationError:
+            return None, " " + preserve_corrupt(self.bucket, key, body, self.corrupt_prefix)
 
     def _publish(self, summary: str, reason: str, change: str) -> None:
         account = self.role_arn.split(":")[4]

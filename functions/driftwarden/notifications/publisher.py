@@ -24,9 +24,21 @@ from driftwarden.reports.history.alert_policy import (
     track_deferral,
 )
 from driftwarden.reports.history.evidence import ScanEvidence, ScanInputs
-from driftwarden.reports.history.lifecycle import apply_attributions, apply_scan, list_unattributed
-from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory
+from driftwarden.reports.history.lifecycle import (
+    apply_attributions,
+    apply_scan,
+    close_if_destroyed,
+    list_unattributed,
+    restore_findings,
+)
+from driftwarden.reports.history.model import (
+    NOTHING_UNSAVED,
+    SCAN_FAILURE_ID,
+    FindingHistory,
+    UnsavedUpdates,
+)
 from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
+from driftwarden.reports.storage.latest import check_latest_report
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
@@ -62,7 +74,6 @@ class PublishResult:
         problems: Redacted error messages.
         deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
         recovered: True if the previous scan failed and this one succeeded.
-        unsaved_notices: Notices for the next scan, because the history could not be saved.
         nested: Names of the nested stacks that this or an earlier scan found. Empty after a failure that
             would affect them too.
     """
@@ -73,7 +84,6 @@ class PublishResult:
     problems: tuple[str, ...]
     deferred_ids: tuple[str, ...] = ()
     recovered: bool = False
-    unsaved_notices: tuple[Notice, ...] = ()
     nested: tuple[str, ...] = ()
 
     @property
@@ -96,7 +106,8 @@ class ReportPublisher:
     """Writes reports to S3 and publishes alerts to the default SNS topic or the stack owner's topic.
 
     Set `owner` before publishing. None keeps the owner that is stored in the finding history.
-    The names in `nested` are added to the history's nested stacks.
+    The names in `nested` are added to the history's nested stacks. Set `unsaved` to what the previous scan
+    could not save; `publish` replaces it with what the next scan needs.
     """
 
     def __init__(
@@ -117,6 +128,7 @@ class ReportPublisher:
         self._owner_topic_prefix = owner_topic_prefix
         self.owner: str | None = None
         self.nested: Sequence[str] = ()
+        self.unsaved = NOTHING_UNSAVED
 
     def publish(
         self,
@@ -143,6 +155,11 @@ class ReportPublisher:
             The outcome. Delivery errors are collected in `problems` instead of being raised.
         """
         problems: list[str] = []
+        latest_notices = None
+        # Unsaved notices wait for a full scan, whose alert shows the whole stack.
+        if not document.is_partial:
+            latest_notices = self._try(lambda: check_latest_report(self._bucket, document.stack_id), problems)
+            document = document.add_notices((*self.unsaved.notices, *(latest_notices or ())))
         scan = self._record_scan(ScanEvidence(document, inputs), attribute, problems, is_muted=bool(mute))
         after, changes = scan.after, scan.changes
         document = _add_history(document, after).add_notices(changes.notices)
@@ -153,19 +170,14 @@ class ReportPublisher:
         is_due = changes.is_alert_due and (not mute or (mute == "digest" and scan.saved is None))
         alert = _build_alert(document, scan, location, "" if location else problems[-1]) if is_due else None
         alerted = self._publish_alert(alert, problems) if alert else None
-        if not document.is_partial:
+        if latest_notices is not None:
             self._try(lambda: self._bucket.store_latest(document), problems)
-        dispatched = None
-        if dispatcher:
-            withheld = (*changes.deferred, *(f for f in after.findings if not (f.is_open or scan.saved)))
-            keys = {finding.key for finding in withheld}
-            dispatched = dispatcher.dispatch(
-                after, document, deferred_keys=keys, report=location, alert=alert
-            )
-            problems += dispatched.problems
-        self._try(
+        dispatched = _dispatch(dispatcher, document, scan, location, alert) if dispatcher else None
+        problems += dispatched.problems if dispatched else ()
+        saved = self._try(
             lambda: self._record_deliveries(document, scan, dispatched, alerted=bool(alerted)), problems
         )
+        self._track_unsaved(document, scan, dispatched, alerted=bool(alerted), is_saved=bool(saved))
         return PublishResult(
             location=location,
             alerted=alerted,
@@ -174,9 +186,6 @@ class ReportPublisher:
             deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
             nested=tuple(after.nested) if after.destroyed_at or not document.error else (),
             recovered=_has_scan_failure(scan.before) and not _has_scan_failure(after),
-            unsaved_notices=(*(() if alerted else changes.notices), _HISTORY_NOT_SAVED)
-            if changes.is_alert_due and scan.saved is None
-            else (),
         )
 
     def _record_scan(
@@ -198,6 +207,7 @@ class ReportPublisher:
 
         def update(history: FindingHistory) -> FindingHistory:
             nonlocal changes
+            history = restore_findings(history, self.unsaved.findings)
             history = apply_attributions(apply_scan(history, evidence), actors)
             history = history.model_copy(update={"nested": sorted({*history.nested, *self.nested})})
             if self.owner is not None:
@@ -222,14 +232,35 @@ class ReportPublisher:
 
     def _record_deliveries(
         self, document: ScanReport, scan: _RecordedScan, dispatched: DispatchResult | None, *, alerted: bool
-    ) -> None:
+    ) -> VersionedHistory | None:
         def update(history: FindingHistory) -> FindingHistory:
             if alerted:
                 history = mark_sent(history, scan.changes, document.scan_id, document.finished_at)
             return dispatched.apply_to(history) if dispatched else history
 
         if scan.saved and (alerted or (dispatched and dispatched.results)):
-            update_history(self._bucket, document.stack_id, scan.saved, update)
+            return update_history(self._bucket, document.stack_id, scan.saved, update)
+        return scan.saved
+
+    def _track_unsaved(
+        self,
+        document: ScanReport,
+        scan: _RecordedScan,
+        dispatched: DispatchResult | None,
+        *,
+        alerted: bool,
+        is_saved: bool,
+    ) -> None:
+        notices = self.unsaved.notices if document.is_partial else ()
+        if scan.changes.is_alert_due and scan.saved is None:
+            notices += (*(() if alerted else scan.changes.notices), _HISTORY_NOT_SAVED)
+        findings = {} if scan.saved else {finding.key: finding for finding in self.unsaved.findings}
+        if not is_saved:
+            sent = dispatched.apply_to(scan.after) if dispatched else scan.after
+            findings |= {finding.key: finding for finding in sent.open_findings}
+        self.unsaved = UnsavedUpdates(
+            notices=tuple(dict.fromkeys(notices)), findings=tuple(findings.values())
+        )
 
     def _find_actors(self, history: FindingHistory, attribute: AttributeChanges) -> dict[str, ChangeActor]:
         """Attribute new findings. CloudTrail fields are untrusted and may contain secrets."""
@@ -272,6 +303,19 @@ class ReportPublisher:
         text = self._redactor.sanitize_text(str(error))
         problems.append(text)
         log.error("%s", text)
+
+
+def _dispatch(
+    dispatcher: SinkDispatcher,
+    document: ScanReport,
+    scan: _RecordedScan,
+    location: ReportLocation | None,
+    alert: Alert | None,
+) -> DispatchResult:
+    history = close_if_destroyed(scan.after)
+    withheld = (*scan.changes.deferred, *(f for f in history.findings if not (f.is_open or scan.saved)))
+    keys = {finding.key for finding in withheld}
+    return dispatcher.dispatch(history, document, deferred_keys=keys, report=location, alert=alert)
 
 
 def _has_scan_failure(history: FindingHistory) -> bool:

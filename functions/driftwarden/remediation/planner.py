@@ -37,6 +37,7 @@ from driftwarden.remediation.plan_models import (
     PlannedResource,
     RefusalKind,
     RefusedResource,
+    RemovableResource,
     StateObjectRef,
 )
 from driftwarden.remediation.preconditions import Blocker
@@ -52,6 +53,10 @@ from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)
+
+_ACCEPTANCES_WARNING: Final = (
+    "the accepted values could not be loaded, so this may revert a change that was accepted"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -85,6 +90,8 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
     )
     steps = _sort_by_logical_id(resource.step for resource in planned if isinstance(resource, ResolvedStep))
     removals = _sort_by_logical_id(resource.removal for resource in resolved_removals if resource is not None)
+    if scanner.state.acceptances_error:
+        removals = tuple(map(_add_acceptances_warning, removals))
     unreadable = [
         _build_refusal(finding, "", RefusalKind.NOT_COMPARED, finding.reason)
         for finding in stack_scan.report.findings
@@ -104,6 +111,14 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
     ).set_order(
         sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
     )
+
+
+def _add_acceptances_warning(removal: RemovableResource) -> RemovableResource:
+    items = tuple(
+        item if item.cannot else item.model_copy(update={"warnings": (_ACCEPTANCES_WARNING, *item.warnings)})
+        for item in removal.items
+    )
+    return removal.model_copy(update={"items": items})
 
 
 def _refuse_snapshot_changes(stack_scan: StackScanDetails) -> Iterator[RefusedResource]:
@@ -287,7 +302,7 @@ class _ResourcePlanner:
 
     def _iter_warnings(self) -> Iterator[str]:
         if self.acceptances_error:
-            yield "the accepted values could not be loaded, so this may revert a change that was accepted"
+            yield _ACCEPTANCES_WARNING
         yield from preconditions.list_warnings(self.record, self.desired, self.live)
         for change in self.finding.changes:
             if change.kind is ChangeKind.TEMPLATE_MISMATCH and change.path[0] in self.desired.drifted:

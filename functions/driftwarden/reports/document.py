@@ -14,7 +14,7 @@ from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.json_model import JsonModel
+from driftwarden.core.json_model import JsonModel, Timestamp
 from driftwarden.core.model import (
     NotComparedCause,
     SeverityLevel,
@@ -277,8 +277,8 @@ class ScanReport(JsonModel):
     account: str
     stack: str
     region: str
-    started_at: str
-    finished_at: str
+    started_at: Timestamp
+    finished_at: Timestamp
     exit_status: Literal[0, 1, 2]
     state: StateObject | None = None
     scanner: ScannerInfo | None = None

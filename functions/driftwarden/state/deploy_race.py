@@ -34,7 +34,7 @@ def rescan_if_deployed(
         if not _has_findings(report):
             return state, report
         # Check the lock first: a deployment writes its state before it releases the lock.
-        if lock_description := store.describe_active_lock(state.ref):
+        if lock_description := store.get_lock_status(state.ref).activity:
             return state, replace(report, during_deployment=lock_description)
         if not store.is_stale(state):
             return state, report

@@ -59,6 +59,14 @@ class StoredLock:
     body: LockBody | None
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LockStatus:
+    """Describes a held lock (`activity`, as in "the stack is locked for deploy") or a corrupt one."""
+
+    activity: str = ""
+    problem: str = ""
+
+
 def read_lock(bucket: StateBucket, key: str) -> StoredLock | None:
     """Return the lock at `key`, or None if there is none. Raises StateError if the read fails."""
     stored = bucket.get(key)

@@ -28,7 +28,7 @@ from driftwarden.secrets import Redactor
 from driftwarden.state.acceptances import attach_acceptances, save_acceptances
 from driftwarden.state.bucket import FetchedObject, ObjectVersion, StateBucket, find_bucket
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
-from driftwarden.state.lock import LockOperation, StackLock, read_lock
+from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
 from driftwarden.state.nested_stacks import add_ancestor_regions
 from driftwarden.state.ownership import OwnershipIndex
 from driftwarden.state.schema import choose_write_version, decode_document, get_legacy_region, read_document
@@ -142,21 +142,23 @@ class StateStore:
         except UnicodeDecodeError as error:
             raise ConfigurationError(f"{source} is not UTF-8 text; save it as UTF-8.") from error
 
-    def describe_active_lock(self, ref: StackRef) -> str:
-        """Describe the stack's active lock, such as "the stack is locked for deploy".
-
-        Returns:
-            An empty string if the lock is missing, expired, malformed or inaccessible.
-        """
+    def get_lock_status(self, ref: StackRef) -> LockStatus:
+        """Read the stack's lock. The status is empty if the lock is missing, expired or inaccessible."""
+        key = self._keys.build_lock_key(ref)
         try:
-            lock = read_lock(self.bucket, self._keys.build_lock_key(ref))
+            lock = read_lock(self.bucket, key)
         except StateError:
-            return ""
+            return LockStatus()
+        if lock and lock.body is None:
+            return LockStatus(
+                problem=f"{format_s3_uri(self.bucket.name, key)} is corrupt. Scans ignore it, but it blocks "
+                "accepts and reverts. Delete it when no deployment is running."
+            )
         if lock is None or lock.body is None or lock.body.expires_at <= self._clock() * 1000:
-            return ""
+            return LockStatus()
         operation = lock.body.operation
         name = f" for {operation}" if isinstance(operation, str) else ""
-        return f"the stack is locked{name}"
+        return LockStatus(activity=f"the stack is locked{name}")
 
     def is_stale(self, state: StackState) -> bool:
         """Return whether the state file was modified or deleted since `state` was loaded."""

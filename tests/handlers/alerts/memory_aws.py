@@ -38,9 +38,12 @@ class MemoryAws:
         self.messages: list[dict[str, str]] = []
         self.live = {"Queue": 30, "Group": 443, "Function": 1}
         self.fault = ""
+        self.security_hub_states: list[str] = []
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         self._check_fault(operation, request)
+        if operation == "BatchImportFindings":
+            self.security_hub_states += [finding["RecordState"] for finding in request["Findings"]]
         if operation == "Publish":
             self.messages.append(json.loads(request["Message"]))
             self.fault = self.fault.removeprefix("late ")

@@ -15,6 +15,7 @@ from tests.handlers.alerts.watched_stack import (
     IGNORE_FILE,
     IGNORE_GROUP,
     INDEX,
+    LATEST,
     LEASE,
     LOCK,
     SNAPSHOT,
@@ -105,6 +106,33 @@ def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
     assert (alert["exitStatus"], get_kinds(alert["notices"])) == (0, ["historyNotSaved"])
 
 
+@pytest.mark.parametrize("fault", ["PutObject findings/", "late PutObject findings/", "GetObject findings/"])
+def test_end_of_an_unsaved_finding_is_delivered(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, fault: str
+) -> None:
+    monkeypatch.setenv("SECURITY_HUB", "true")
+    edit(stack, fault, Queue=5)
+    edit(stack, "PutObject findings/", Queue=30)
+    (alert,) = stack.scan() + stack.scan()
+    assert [(entry["logicalId"], entry["state"]) for entry in alert["over"]] == [("Queue", "resolved")]
+    assert stack.security_hub_states == ["ACTIVE", "ARCHIVED"]
+    assert LEASE not in stack.objects
+
+
+def test_deleted_state_archives_findings_without_resolving_them(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SECURITY_HUB", "true")
+    edit(stack, Group=22)
+    state = stack.objects.pop(STATE)
+    (alert,) = stack.scan() + stack.scan()
+    assert (alert["kind"], alert["severity"], alert["over"]) == ("failed", "critical", [])
+    assert stack.security_hub_states == ["ACTIVE", "ARCHIVED"]
+    stack.objects[STATE] = state
+    assert get_kinds(stack.scan()) == ["drift"]
+    assert stack.security_hub_states == ["ACTIVE", "ARCHIVED", "ACTIVE"]
+
+
 class TestFlapping:
     @pytest.fixture(autouse=True)
     def _flap(self, stack: WatchedStack) -> None:
@@ -179,7 +207,7 @@ def iter_corrupted(value: Any, garbage: Any) -> Iterator[Any]:
 
 
 class TestCorruptObjects:
-    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, f"{SNAPSHOT}.backup", LEASE, INDEX])
+    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, f"{SNAPSHOT}.backup", LEASE, INDEX, LATEST, LOCK])
     def test_one_alert_a_working_scan_and_a_copy(self, stack: WatchedStack, key: str) -> None:
         edit(stack, Function=5)
         stack.objects[key] = b"{hunter2"
@@ -189,7 +217,7 @@ class TestCorruptObjects:
         assert key in alert["notices"][0]["message"]
         assert copy in alert["notices"][0]["message"]
 
-    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, LEASE])
+    @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, LEASE, LATEST])
     def test_object_is_kept_if_the_copy_fails(self, stack: WatchedStack, key: str) -> None:
         stack.objects[key] = b"{"
         assert edit(stack, "PutObject reports/", Queue=5)
@@ -208,6 +236,11 @@ class TestCorruptObjects:
             stack.objects = {**objects, key: json.dumps(corrupted).encode()}
             assert not any(alert["over"] for alert in stack.scan()), corrupted
             assert stack.response.get("exitStatus") == 1, corrupted
+
+    @pytest.mark.parametrize(("field", "value"), [("startedAt", "z"), ("stack", "Other"), ("report", None)])
+    def test_latest_report_with_a_wrong_field(self, stack: WatchedStack, field: str, value: Any) -> None:
+        stack.objects[LATEST] = json.dumps(json.loads(stack.objects[LATEST]) | {field: value}).encode()
+        assert get_kinds(stack.scan() + stack.scan()) == ["notice"]
 
     def test_lost_backup_is_written_again(self, stack: WatchedStack) -> None:
         del stack.objects[f"{SNAPSHOT}.backup"]

@@ -23,6 +23,7 @@ from tests.handlers.alerts.watched_stack import (
     IGNORE_FILE,
     IGNORE_GROUP,
     INDEX,
+    LATEST,
     LEASE,
     LOCK,
     PATHS,
@@ -175,7 +176,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.stack.objects[IGNORE_FILE] = body
 
     @rule(
-        key=st.sampled_from([HISTORY, SNAPSHOT, LEASE, INDEX]),
+        key=st.sampled_from([HISTORY, SNAPSHOT, LEASE, INDEX, LATEST]),
         old=st.sampled_from([b"{", b'Z"', b'"v', b'"Q']),
     )
     def corrupt_object(self, key: str, old: bytes) -> None:

@@ -29,6 +29,7 @@ STATE, LOCK = "cdkd/Shop/us-east-1/state.json", "cdkd/Shop/us-east-1/lock.json"
 IGNORE_FILE = "cdkd/_driftwarden/ignore.toml"
 HISTORY, LEASE = keys.build_history_key(STACK), keys.build_lease_key(STACK)
 SNAPSHOT, INDEX = keys.build_snapshot_key(STACK), keys.build_resource_index_key(STACK)
+LATEST = keys.build_latest_key(STACK)
 IGNORE_GROUP = b'[[ignore]]\nlogical_id = "Group"\npath = "*"\nreason = "being migrated"\n'
 PATHS = {"Queue": "VisibilityTimeout", "Group": "SecurityGroupIngress", "Function": "CodeSha256"}
 _TYPES = {"Queue": "AWS::SQS::Queue", "Group": "AWS::EC2::SecurityGroup", "Function": "AWS::Lambda::Function"}

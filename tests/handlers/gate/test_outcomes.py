@@ -8,9 +8,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import UsageError
+from driftwarden.core.model import StackRef
 from driftwarden.remediation import revert_worker
 from driftwarden.remediation.approval import review
 from driftwarden.remediation.writes import apply_update
+from driftwarden.state.keys import StateKeys
 
 
 def add_public_policy(gate: Any) -> None:
@@ -77,3 +79,12 @@ def test_truncated_review_keeps_risks_first_and_requires_the_digest(
         gate.decide(plan, by="d-2", resources=["Orders"], removals="all", digest=plan["planId"])["resources"]
         == 1
     )
+
+
+def test_reverts_and_removals_warn_about_unreadable_acceptances(gate: Any) -> None:
+    gate.drift("Orders")
+    add_public_policy(gate)
+    key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1"))
+    gate.harness.s3.put_object(Bucket="state", Key=key, Body=b"{")
+    warnings = gate.plan()["review"]["warnings"]
+    assert [w["logicalId"] for w in warnings if "was accepted" in w["warning"]] == ["Orders", "Returns"]

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_STATE, format_cli_command
+from driftwarden.core.errors import StateNotFound
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.model import NotComparedCause
 from driftwarden.reports.document import Notice, ScanReport
@@ -28,6 +29,7 @@ _REVIEW_RULES: Final = (
     "Confirm that the rules in _driftwarden/ignore.toml in the state bucket are intended, "
     "and remove those that are not."
 )
+_STOP_WATCHING: Final = "If the stack was destroyed, remove it from the configuration and run `make deploy`."
 _ADVICE_BY_NOTICE: Final = {
     "rulesChanged": _REVIEW_RULES,
     "findingHidden": _REVIEW_RULES,
@@ -72,8 +74,10 @@ def list_next_steps(document: ScanReport) -> list[str]:
     """List the recommended actions, most useful first. A Driftwarden command always ends its step."""
     view = ReportView.from_scan_report(document)
     if view is None:
+        lacks_state = document.error and document.error.error_class == StateNotFound.__name__
         return [
             "Fix the error shown above.",
+            *([_STOP_WATCHING] if lacks_state else []),
             f"For details, search the scanner's log for {document.scan_id}.",
             str(_build_rescan_step(document)),
         ]

@@ -35,7 +35,7 @@ _KIND_LABELS: Mapping[FindingKind, str] = {
     "templateMismatch": "differs from the template",
     "changedSinceSnapshot": "changed since the snapshot",
     "deleted": "was deleted in AWS but is still in state",
-    "closed": "is back in sync",
+    "closed": "is no longer an open finding",
     "failed": "failed: the stack's drift status is unknown",
     "incomplete": "is incomplete",
     "recovered": "has recovered",

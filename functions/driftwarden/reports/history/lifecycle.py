@@ -7,7 +7,7 @@ compared, its state becomes unknown, never resolved.
 import hashlib
 import re
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Final
 
@@ -78,6 +78,34 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "daily_counts": dict(sorted(counts.items())[-TREND_DAYS:]),
         }
     )
+
+
+def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding]) -> FindingHistory:
+    """Add findings that were sent but not saved, so that their end is sent too. Newer records are kept."""
+    findings = {finding.key: finding for finding in history.findings}
+    for finding in unsaved:
+        stored = findings.get(finding.key)
+        if stored and stored.is_open:
+            update = {
+                "delivered": stored.delivered | finding.delivered,
+                "unconfirmed_by": stored.unconfirmed_by or finding.unconfirmed_by,
+            }
+            findings[finding.key] = stored.model_copy(update=update)
+        elif stored is None or stored.since <= finding.last_seen:
+            findings[finding.key] = finding
+    return history.model_copy(update={"findings": list(findings.values())})
+
+
+def close_if_destroyed(history: FindingHistory) -> FindingHistory:
+    """Return the history as sinks see it: a stack without state has no open resource findings.
+
+    The stored findings stay open, because the state may have been deleted by mistake or to hide drift.
+    """
+    if not history.destroyed_at:
+        return history
+    closed = {"state": FindingState.REMOVED, "since": history.destroyed_at}
+    findings = [f.model_copy(update=closed) if f.is_open and f.type else f for f in history.findings]
+    return history.model_copy(update={"findings": findings})
 
 
 def _is_destroyed(history: FindingHistory, document: ScanReport) -> bool:

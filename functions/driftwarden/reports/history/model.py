@@ -155,6 +155,21 @@ class TrackedFinding(LenientModel):
         )
 
 
+class UnsavedUpdates(LenientModel):
+    """What a scan could not save in the history. The scan lease passes it to the next scan.
+
+    Attributes:
+        notices: Notices that have not been alerted yet.
+        findings: Open findings that subscribers or sinks may have received.
+    """
+
+    notices: tuple[Notice, ...] = ()
+    findings: tuple[TrackedFinding, ...] = ()
+
+
+NOTHING_UNSAVED: Final = UnsavedUpdates()
+
+
 class FindingHistory(LenientModel):
     """The open and recently closed findings of a stack.
 

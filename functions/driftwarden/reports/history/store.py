@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -12,7 +12,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.reports.document import Notice
 from driftwarden.reports.formats.rows import compute_finding_key
-from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_corrupt
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key
@@ -86,15 +86,18 @@ def update_history(
     )
 
 
+def has_valid_keys(stack: StackId, findings: Iterable[TrackedFinding]) -> bool:
+    """Check stored findings. One with a corrupt id would never be reported again, and would look resolved."""
+    return all(f.key == compute_finding_key(stack, f.logical_id, f.path) for f in findings)
+
+
 def _parse_history(body: bytes, stack: StackId) -> FindingHistory | None:
     try:
         history = FindingHistory.model_validate_json(body)
     except ValidationError:
         return None
-    # A finding with a corrupt id would never be reported again, and would look resolved.
-    is_valid = (history.stack, history.region) == (stack.name, stack.region) and all(
-        finding.key == compute_finding_key(stack, finding.logical_id, finding.path)
-        for finding in history.findings
+    is_valid = (history.stack, history.region) == (stack.name, stack.region) and has_valid_keys(
+        stack, history.findings
     )
     # The scanner scans every name in `nested`.
     is_valid = is_valid and all(name.startswith(f"{stack.name}~") for name in history.nested)

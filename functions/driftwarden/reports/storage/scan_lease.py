@@ -1,6 +1,5 @@
 """A lease that prevents concurrent scans of a stack, based on S3 conditional writes."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
@@ -12,6 +11,8 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.reports.document import Notice
+from driftwarden.reports.history.model import NOTHING_UNSAVED, UnsavedUpdates
+from driftwarden.reports.history.store import has_valid_keys
 from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_corrupt
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
@@ -28,7 +29,7 @@ class _StoredLease(LenientModel):
     started_at: str = ""
     expires_at: Timestamp
     partial: bool = False
-    notices: tuple[Notice, ...] = ()
+    unsaved: UnsavedUpdates = NOTHING_UNSAVED
 
     def to_json_bytes(self) -> bytes:
         return self.model_dump_json(by_alias=True, exclude_defaults=True).encode()
@@ -36,10 +37,10 @@ class _StoredLease(LenientModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LeaseAcquired:
-    """A lease held by this scan. `etag` is needed to release it; `notices` have not been alerted yet."""
+    """A lease held by this scan. `etag` is needed to release it; an earlier scan left `unsaved`."""
 
     etag: str
-    notices: tuple[Notice, ...] = ()
+    unsaved: UnsavedUpdates = NOTHING_UNSAVED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -93,15 +94,17 @@ def acquire_lease(
         if stored.body is None:
             continue
         holder = _parse_lease(stored.body, now)
-        if holder is None:
+        if holder is None or not has_valid_keys(stack, holder.unsaved.findings):
             message = preserve_corrupt(bucket, key, stored.body, build_corrupt_prefix(stack))
-            holder = _build_expired_lease([Notice(kind="corruptObject", message=message)])
+            holder = _build_expired_lease(
+                UnsavedUpdates(notices=(Notice(kind="corruptObject", message=message),))
+            )
         can_take_over = holder.scan_id == scan_id or (holder.partial and not is_partial)
         if holder.expires_at > lease.started_at and not can_take_over:
             return LeaseHeld(scan_id=holder.scan_id, expires=holder.expires_at, is_partial=holder.partial)
-        body = lease.model_copy(update={"notices": holder.notices}).to_json_bytes()
+        body = lease.model_copy(update={"unsaved": holder.unsaved}).to_json_bytes()
         if etag := put_if_unchanged(bucket, key, body, stored.etag):
-            return LeaseAcquired(etag=etag, notices=holder.notices)
+            return LeaseAcquired(etag=etag, unsaved=holder.unsaved)
     raise PublishError(
         f"Every write to s3://{bucket.name}/{key} conflicted. "
         "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
@@ -109,7 +112,7 @@ def acquire_lease(
 
 
 def release_lease(
-    bucket: ReportBucket, stack: StackId, lease: LeaseAcquired, notices: Sequence[Notice] = ()
+    bucket: ReportBucket, stack: StackId, lease: LeaseAcquired, unsaved: UnsavedUpdates = NOTHING_UNSAVED
 ) -> None:
     """Release the lease unless another scan has taken it over.
 
@@ -117,7 +120,7 @@ def release_lease(
         bucket: The reports bucket.
         stack: The scanned stack.
         lease: The result of `acquire_lease`.
-        notices: Notices that could not be saved in the history. They are left in an expired lease for the
+        unsaved: Updates that could not be saved in the history. They are left in an expired lease for the
             next scan.
 
     Raises:
@@ -125,8 +128,8 @@ def release_lease(
     """
     key = build_lease_key(stack)
     try:
-        if notices:
-            put_if_unchanged(bucket, key, _build_expired_lease(notices).to_json_bytes(), lease.etag)
+        if unsaved.notices or unsaved.findings:
+            put_if_unchanged(bucket, key, _build_expired_lease(unsaved).to_json_bytes(), lease.etag)
         else:
             delete_if_unchanged(bucket, key, lease.etag)
     except PublishError as error:
@@ -135,8 +138,8 @@ def release_lease(
         ) from error
 
 
-def _build_expired_lease(notices: Sequence[Notice]) -> _StoredLease:
-    return _StoredLease(scan_id="", expires_at=_EXPIRED, notices=tuple(dict.fromkeys(notices)))
+def _build_expired_lease(unsaved: UnsavedUpdates) -> _StoredLease:
+    return _StoredLease(scan_id="", expires_at=_EXPIRED, unsaved=unsaved)
 
 
 def _parse_lease(body: bytes, now: datetime) -> _StoredLease | None:
