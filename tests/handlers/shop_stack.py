@@ -12,6 +12,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
+from driftwarden.state.lock import LockStatus
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 
 SNAPSHOT_KEY = "memory/123456789012/us-east-1/Shop.json"
@@ -107,7 +108,7 @@ def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
 
     monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
     # A freshly written state would otherwise count as a deployment in progress.
-    monkeypatch.setattr("driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "")
+    monkeypatch.setattr("driftwarden.state.store.StateStore.get_lock_status", lambda *_: LockStatus())
     stack = ShopStack(harness)
     stack.write_state()
     return stack

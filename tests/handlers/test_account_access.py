@@ -100,3 +100,14 @@ def test_secret_in_error_is_redacted(account: MemberAccount) -> None:
     everything = [json.dumps(alerts), *map(harness.body, harness.stored()), harness.log(), harness.printed()]
     assert "could not be assumed" in everything[0]
     assert "battery" not in "".join(everything)
+
+
+@pytest.mark.parametrize("role_denied", [True, False])
+def test_corrupt_marker_is_reported_and_copied(account: MemberAccount, *, role_denied: bool) -> None:
+    account.scan_all()
+    (key,) = (key for key in account.harness.stored() if key.startswith("accounts/"))
+    account.harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
+    account.role_denied = role_denied
+    (alert,) = account.scan_all()
+    (copy,) = (key for key in account.harness.stored() if "/corrupt/" in key)
+    assert copy in alert["reason"]

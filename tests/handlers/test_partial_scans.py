@@ -130,10 +130,10 @@ class TestDuringADeploy:
     def test_postponed_if_deploy_starts_mid_scan(
         self, shop: PartialScanStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        statuses = iter(["", "the stack is locked"])
+        statuses = iter([""])
         monkeypatch.setattr(
             "driftwarden.state.store.StateStore.get_lock_status",
-            lambda *_: LockStatus(activity=next(statuses)),
+            lambda *_: LockStatus(activity=next(statuses, "the stack is locked")),
         )
         shop.edit("Orders")
         assert shop.scan("Orders")["postponed"] == 1

@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Final, Protocol
 
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import ConfigurationError
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import FindingHistory
@@ -94,6 +95,9 @@ def send_updates(
             errors = sink.send(document, batch, report)
         except AWS_ERRORS as error:
             problem = format_aws_error(error)
+            break
+        except ConfigurationError as error:  # The role could not be assumed.
+            problem = str(error)
             break
         rejections += errors.values()
         fingerprints |= {
