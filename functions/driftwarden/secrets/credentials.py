@@ -24,6 +24,7 @@ from driftwarden.secrets.names import (
 )
 from driftwarden.secrets.patterns import MAPPING_EXPRESSION, mask_text_credentials, mask_yaml_credentials
 from driftwarden.secrets.references import MASK
+from driftwarden.secrets.url_tokens import is_receiver_property, iter_url_tokens
 
 MaskFormatter = Callable[[Any], str]
 """Returns the text to display in place of a credential."""
@@ -96,7 +97,7 @@ class _CredentialMasker:
             return (
                 _mask_scalars(value, self._format_mask)
                 if _is_credential_path(path)
-                else self._mask_text(value)
+                else _mask_receiver_url(self._mask_text(value), path)
             )
         if isinstance(value, Mapping):
             return self._walk_map(value, path)
@@ -142,6 +143,12 @@ class _CredentialMasker:
                     text, secret_spans, self._format_mask(text) if secret_spans == [(0, len(text))] else MASK
                 )
         return mask_yaml_credentials(mask_text_credentials(text))
+
+
+def _mask_receiver_url(text: str, path: Path) -> str:
+    if not (text.startswith("http") and path and is_receiver_property(str(path[-1]))):
+        return text
+    return replace_spans(text, list(iter_url_tokens(text, is_receiver=True)), MASK)
 
 
 def is_in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:

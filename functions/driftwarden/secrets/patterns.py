@@ -15,6 +15,7 @@ from driftwarden.secrets.matcher import Span, merge_spans, replace_spans
 from driftwarden.secrets.names import is_assigned_secret
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.text_formats import iter_format_spans, iter_yaml_spans
+from driftwarden.secrets.url_tokens import iter_url_tokens
 
 # Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
 # Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
@@ -131,8 +132,10 @@ def find_credential_spans(text: str) -> list[Span]:
             spans += (match.span() for match in _JSON_WEB_TOKEN.finditer(text))
         if "PRIVATE KEY" in text:
             spans += (match.span() for match in _PRIVATE_KEY.finditer(text))
-    if "://" in text and "@" in text:
-        spans += _find_url_passwords(text)
+    if "://" in text:
+        spans += iter_url_tokens(text)
+        if "@" in text:
+            spans += _find_url_passwords(text)
     # Fast path: most strings are names, ids or ARNs, which contain none of these delimiters.
     if any(delimiter in text for delimiter in _DELIMITERS):
         lowered = text.lower()

@@ -20,6 +20,8 @@ TEXTS = (
     "https://api.telegram.org/bot123:%s/sendMessage",
     "https://chat.test/hooks/%s",
     "https://hooks.chat.test/services/T01/%s",
+    "https://logs.test/ingest/%s",
+    "https://a.test:8443/v1/%s/send?a=1",
     "https://fn.test/api?code=%s",
     "https://a.test/c?sv=1&sig=%s",
     "https://%s@sentry.test/1",
@@ -89,6 +91,12 @@ def test_secret_in_or_under_a_map_key_is_masked(live: Any, recorded: Any) -> Non
     "text",
     [
         "https://shop.test/webhooks/order-created-notification",
+        "https://shop.test/alerts/OrderCreatedNotificationV2",
+        "https://shop.test/notify/orders-prod-eu-west-1-2025",
+        "https://sqs.us-east-1.amazonaws.com/111122223333/Shop-Q63C6E3AB-x7Kq2Lm9ZpT4",
+        "https://login.test/3f2b8c1e-7a4d-4e9b-b1c6-0d5e8f7a9c21/v2.0",
+        "https://git.test/shop/commit/9fceb02d0ae598e95dc970b74767f19372d61af8",
+        "https://wiki.test/Runbook-9fceb02d0ae598e95dc970b74767f193",
         "registry.test/team/app@sha256:0123456789abcdef",
         "arn:aws:sts::111122223333:assumed-role/Ops/ann@shop.test",
         "<password>${DB_PASSWORD}</password><port>5432</port>",
@@ -109,3 +117,15 @@ def test_deeply_nested_json_is_treated_as_text() -> None:
 def test_yaml_in_an_error_message_is_masked(text: str) -> None:
     assert Redactor().redact_text(text % "Zq7c41be09d3f5a8x2") == text % "***"
     assert Redactor().redact_text(text % "prod/orders-db-2") == text % "prod/orders-db-2"
+
+
+@pytest.mark.parametrize(
+    ("name", "url"),
+    [
+        ("Endpoint", "https://a.test/%s"),
+        ("InvocationEndpoint", "https://a.test/v1/%s/x"),
+        ("TARGET", "https://a.test/ingest/%s"),
+    ],
+)
+def test_uuid_is_a_token_in_a_url_that_receives_events(name: str, url: str) -> None:
+    assert mask({name: url % "3f2b8c1e-7a4d-4e9b-b1c6-0d5e8f7a9c21"}) == {name: url % "***"}
