@@ -218,6 +218,8 @@ class PlanContent(StoredModel):
     refused: tuple[RefusedResource, ...]
     removals: tuple[RemovableResource, ...] = Field(default=())
     risks: tuple[PlanRisk, ...] = Field(default=())
+    severity: SeverityLevel | None = None
+    """The highest severity of the risks and of the drift on the planned resources."""
     _order: tuple[str, ...] = PrivateAttr(default=())
 
     def set_order(self, names: Iterable[str]) -> Self:

@@ -42,7 +42,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.removal import plan_removal
-from driftwarden.remediation.risks import assess_risks
+from driftwarden.remediation.risks import assess_risks, rate_plan
 from driftwarden.remediation.scope import list_written_paths, mask_path
 from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.reports.next_steps import format_deletion_advice
@@ -97,6 +97,8 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
         for finding in stack_scan.report.findings
         if finding.cause in (NotComparedCause.UNREADABLE_RECORD, NotComparedCause.UNREADABLE_MAP)
     ]
+    risks = assess_risks(steps, removals, scanner.state.records)
+    planned_ids = {resource.logical_id for resource in (*steps, *removals)}
     return PlanContent(
         account=scanner.context.account_id or "",
         stack=scanner.state.ref.name,
@@ -107,10 +109,9 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
             [*_collect_refusals(planned), *unreadable, *_refuse_snapshot_changes(stack_scan)]
         ),
         removals=removals,
-        risks=assess_risks(steps, removals, scanner.state.records),
-    ).set_order(
-        sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
-    )
+        risks=risks,
+        severity=rate_plan(risks, (findings[name] for name in planned_ids & findings.keys())),
+    ).set_order(sort_by_dependency(planned_ids, scanner.state.records))
 
 
 def _add_acceptances_warning(removal: RemovableResource) -> RemovableResource:

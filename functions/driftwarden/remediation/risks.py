@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from driftwarden.compare.severity.risks import classify_update
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, Finding, ResourceState, SeverityLevel
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlannedChange,
@@ -38,6 +38,13 @@ def assess_risks(
     return tuple(
         sorted(set(risks), key=lambda r: (r.severity.rank, r.logical_id, r.path, r.removal, r.reason))
     )
+
+
+def rate_plan(risks: Iterable[PlanRisk], findings: Iterable[Finding]) -> SeverityLevel | None:
+    """Return the highest severity of a plan's risks and findings, or None if it has neither."""
+    levels = [risk.severity for risk in risks]
+    levels += (change.severity.level for f in findings for change in f.differences if change.severity)
+    return min(levels, key=lambda level: level.rank, default=None)
 
 
 def _assess_entry(record: ResourceState, entry: PlannedChange | PlannedRemoval) -> list[PlanRisk]:

@@ -38,7 +38,7 @@ def run_revert(gate: Any, decision: str) -> tuple[str, dict[str, Any]]:
 def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate, "approve")
-    assert subject.endswith("reverted, 1 still drifted (CRITICAL)")
+    assert subject == "CRITICAL [revert] Shop us-east-1: reverted, 1 still drifted"
     assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
         ("Returns", "critical")
     ]
@@ -88,3 +88,11 @@ def test_reverts_and_removals_warn_about_unreadable_acceptances(gate: Any) -> No
     gate.harness.s3.put_object(Bucket="state", Key=key, Body=b"{")
     warnings = gate.plan()["review"]["warnings"]
     assert [w["logicalId"] for w in warnings if "was accepted" in w["warning"]] == ["Orders", "Returns"]
+
+
+def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
+    gate.drift("Orders")
+    add_public_policy(gate)
+    gate.request_approval(gate.plan())
+    (request,) = gate.harness.alerts()
+    assert request["Subject"] == "CRITICAL [revert] Shop us-east-1: 2 resources to approve"

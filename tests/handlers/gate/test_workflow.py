@@ -83,7 +83,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert gate.verify(plan) == {"inSync": 2}
     assert gate.notify(plan)["ending"] == "reverted"
     (notification,) = gate.harness.alerts()
-    assert notification["Subject"] == "[revert] Shop us-east-1: reverted"
+    assert notification["Subject"] == "INFO [revert] Shop us-east-1: reverted"
 
 
 def test_an_approval_of_one_resource_touches_no_other(gate: Any) -> None:
@@ -171,7 +171,7 @@ def test_failure_before_planning_is_published(gate: Any) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
     (notification,) = gate.harness.alerts()
-    assert notification["Subject"] == "[revert] Shop us-east-1: the revert failed"
+    assert notification["Subject"] == "ERROR [revert] Shop us-east-1: the revert failed"
     assert json.loads(notification["Message"])["error"] == "StateNotFound: There is no state."
 
 

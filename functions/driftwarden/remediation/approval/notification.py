@@ -60,6 +60,13 @@ _SUBJECTS: Final = {
     RunStatus.STOPPED: "the run was stopped",
     RunStatus.FAILED: "the revert failed",
 }
+_LEVELS: Final = {
+    RunStatus.REVERTED: "info",
+    RunStatus.REJECTED: "info",
+    RunStatus.CANCELLED: "info",
+    RunStatus.FAILED: "error",
+}
+"""Starts the subject of an outcome that lists no remaining drift. Other outcomes are warnings."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,11 +119,13 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     verification = outcome.verification
     remaining = verification.still_drifted if verification else []
     summary = _SUBJECTS[outcome.ending]
+    level = _LEVELS.get(outcome.ending, "warning")
     if remaining:
-        summary += f", {len(remaining):,} still drifted ({remaining[0].severity.upper()})"
+        level = remaining[0].severity
+        summary += f", {len(remaining):,} still drifted"
     return _build_largest_fitting(
         lambda limit: _build_stack_notification(
-            _build_outcome_payload(outcome, links, limit), render_outcome_text, summary
+            _build_outcome_payload(outcome, links, limit), render_outcome_text, level, summary
         ),
         max(len(outcome.results), len(verification.resources) if verification else 0, len(remaining)),
     )
@@ -145,7 +154,9 @@ def build_waiting_notification(
         "execution": execution,
         "watch": build_execution_url(execution),
     }
-    return _build_stack_notification(payload, render_waiting_text, "approved, waiting for the stack lock")
+    return _build_stack_notification(
+        payload, render_waiting_text, "info", "approved, waiting for the stack lock"
+    )
 
 
 def build_rejected_invocation_notification(reason: str, *, function: str) -> Alert:
@@ -160,7 +171,7 @@ def build_rejected_invocation_notification(reason: str, *, function: str) -> Ale
         "reason": shorten(reason, 2 * MAX_TEXT_LENGTH),
     }
     return _build_notification(
-        payload, render_rejected_invocation_text, "[revert] The approval gate rejected an invocation"
+        payload, render_rejected_invocation_text, "ERROR [revert] The approval gate rejected an invocation"
     )
 
 
@@ -173,13 +184,14 @@ def _build_request_notification(
     approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, kind: str, subject_suffix: str
 ) -> Alert:
     summary = f"{format_count(_count_affected_resources(plan.plan), 'resource')} {subject_suffix}"
+    level = plan.plan.severity or "info"
     warnings = build_warning_entries(plan.plan)
 
     def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
         payload = _build_request_payload(
             approval, plan, links, limit=limit, warnings=warnings, warning_limit=warning_limit
         )
-        return _build_stack_notification({**payload, "kind": kind}, render_approval_text, summary)
+        return _build_stack_notification({**payload, "kind": kind}, render_approval_text, level, summary)
 
     max_items = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
     best = _build_largest_fitting(make, max_items)
@@ -213,16 +225,16 @@ def _fits(candidate: Alert) -> bool:
 
 
 def _build_stack_notification(
-    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], summary: str
+    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], level: str, summary: str
 ) -> Alert:
-    tail = f" {payload['region']}: {summary}"
-    max_length = MAX_SUBJECT_LENGTH - len("[revert] ") - len(tail)
+    head, tail = f"{level.upper()} [revert] ", f" {payload['region']}: {summary}"
+    max_length = MAX_SUBJECT_LENGTH - len(head) - len(tail)
     stack = (
         payload["stack"]
         if len(payload["stack"]) <= max_length
         else f"{payload['stack'][: max(max_length - 3, 0)]}..."
     )
-    return _build_notification(payload, render_text, f"[revert] {stack}{tail}")
+    return _build_notification(payload, render_text, f"{head}{stack}{tail}")
 
 
 def _build_notification(

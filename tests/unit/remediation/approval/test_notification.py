@@ -209,7 +209,7 @@ class TestOutcomeNotification:
     ) -> None:
         notification = build_outcome_notification(outcome(ending, error="StateNotFound: none"), links)
         assert notification.attributes["kind"] == ending.value
-        assert notification.subject.startswith("[revert] Shop eu-central-1: ")
+        assert notification.subject.partition(" ")[2].startswith("[revert] Shop eu-central-1: ")
         assert "s3://reports/plans/Shop/p.json" in notification.text
 
     def test_failures_are_listed_first(self, outcome: Make, result: Make, links: NotificationLinks) -> None:
