@@ -95,3 +95,23 @@ def test_unreadable_state_bucket_is_not_a_destroyed_stack(harness: Any) -> None:
     delete_state("Shop~Child")
     harness.s3.delete_bucket(Bucket=BUCKET)
     assert list_stacks() == ["Shop", "Shop~Child"]
+
+
+@pytest.mark.parametrize("name", ["sarif", "ocsf", "junit", "markdown"])
+def test_format_has_the_physical_id_unless_it_is_secret(name: str) -> None:
+    queue = create_queue("returns", VisibilityTimeout="120")
+    put_state("Shop", {"Returns": build_queue_state(queue, VisibilityTimeout=30)})
+    result = invoke_cli_without_capsys("drift", "--all", "--state-bucket", BUCKET, "--format", name)
+    assert all(text in result.out for text in ("/returns", "Orders", "***")), result.err
+    assert SECRET not in result.out
+
+
+def test_corrupt_results_do_not_hide_a_stack(harness: Any) -> None:
+    for key in harness.stored():
+        harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
+    rows = json.loads(run_index("--json"))["stacks"]
+    assert ["unreadable" in row["problem"] for row in rows] == [True, True]
+    result = invoke_cli_without_capsys(
+        "history", "Shop", "--json", "--state-bucket", BUCKET, "--reports-bucket", "reports"
+    )
+    assert "history is corrupt" in result.err

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from typing import Final
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 _HOSTS_BY_REGION_PREFIX: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
 
@@ -24,6 +24,11 @@ def build_console_url(region: str, page: str) -> str:
     return (
         f"https://{next(hosts, f'{region}.console.aws.amazon.com')}/{path}?{parameters}{separator}{fragment}"
     )
+
+
+def decode_console_url(url: str) -> str:
+    """Undo percent-encoding and the `$25` escapes of CloudWatch Logs, to search a link for secrets."""
+    return unquote(url.replace("$25", "%"))
 
 
 def is_console_url(url: str) -> bool:

@@ -18,6 +18,7 @@ from driftwarden.fleet.report import (
     UnwatchedItem,
     build_row_from_history,
     build_row_from_report,
+    build_unscanned_row,
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.store import load_history
@@ -48,21 +49,22 @@ def collect_stack_rows(
         PublishError: The report storage could not be read.
     """
 
-    def load_row(stack: StackId) -> StackRow | None:
+    def load_row(stack: StackId) -> StackRow:
         history, last = load_history(reports, stack).history, load_latest_report(reports, stack)
         if history.updated_at:
             row = build_row_from_history(history, last, now=now, owner=get_owner(stack))
         elif last:
             row = build_row_from_report(last, now=now, owner=get_owner(stack))
         else:
-            return None
+            problem = "The stack's finding history and latest report are unreadable. Scan it again."
+            return build_unscanned_row(stack, problem, owner=get_owner(stack))
         if last and is_destroyed(last):
             return row.model_copy(update={"destroyed_at": last.finished_at})
         return row
 
     stacks = sorted({*reports.list_stacks(HISTORIES), *reports.list_stacks(LATEST)})
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
-        yield from filter(None, pool.map(load_row, stacks))
+        yield from pool.map(load_row, stacks)
 
 
 def find_unwatched_buckets(

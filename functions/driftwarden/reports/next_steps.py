@@ -163,7 +163,7 @@ def _build_recreate_step(stack: str) -> NextStep:
         )
     return NextStep(
         "A deploy alone does not recreate a deleted resource. In the CDK app, run "
-        f"`cdkd orphan {stack}/CONSTRUCT_PATH` (the resource's aws:cdk:path in the template), then "
+        f"`cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the resource's aws:cdk:path), then "
         f"`cdkd deploy {stack}`. Its data does not come back"
     )
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from typing import Final
-from urllib.parse import quote, unquote
+from urllib.parse import quote
 
-from driftwarden.aws.console import build_console_url
+from driftwarden.aws.console import build_console_url, decode_console_url
 from driftwarden.core.model import Finding, Outcome, ResourceState, StackState
 from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.mask import get_nested_value
@@ -26,7 +26,7 @@ def add_identifiers(finding: Finding, state: StackState) -> Finding:
     physical_id = mask_physical_id(record, state.records)
     page = _find_declared_page(record) or _build_generic_page(record)
     is_secret = physical_id == MASK or any(
-        text in unquote(page) for text in list_secret_ids(record, state.records)
+        text in decode_console_url(page) for text in list_secret_ids(record, state.records)
     )
     url = "" if is_secret else build_console_url(state.ref.region, page)
     return replace(finding, physical_id=physical_id, console_url=url)
@@ -43,7 +43,8 @@ def _find_declared_page(record: ResourceState) -> str:
         if not isinstance(value, str) or MASK in value or REFERENCE_PATTERN.search(value):
             return ""
         page = page.replace(f"{{{name}}}", _encode(value))
-    return page
+    # The CloudWatch Logs console encodes names twice, with `$` for the outer `%`.
+    return page.replace("%", "$25") if "#logsV2:" in page else page
 
 
 def _build_generic_page(record: ResourceState) -> str:

@@ -14,8 +14,8 @@ import secrets
 import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
-from urllib.parse import unquote
 
+from driftwarden.aws.console import decode_console_url
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Change, Finding, IgnoredChange, Path, SecretText, Severity, StackReport
 from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
@@ -180,7 +180,7 @@ class Redactor:
     def _redact_finding(self, finding: Finding) -> Finding:
         physical_id = self.redact_text(finding.physical_id)
         has_secret = physical_id != finding.physical_id or self._find_secret_spans(
-            unquote(finding.console_url)
+            decode_console_url(finding.console_url)
         )
         return dataclasses.replace(
             finding,

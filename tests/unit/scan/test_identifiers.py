@@ -62,6 +62,7 @@ def identify(type_name: str, physical_id: str, region: str = "us-east-1", **prop
         ("S3::Bucket", "logs", "cn-north-1", "//console.amazonaws.cn/s3/buckets/logs?region=cn-north-1"),
         ("EC2::Route", "rtb-1|0.0.0.0/0", "eu-west-1", "=eu-west-1#RouteTableDetails:RouteTableId=rtb-1"),
         ("SecretsManager::Secret", SECRET_ARN, "us-east-1", "/go/view?region=us-east-1&arn=arn%3Aaws%3A"),
+        ("Logs::LogGroup", "/aws/app", "us-east-1", "/log-group/$252Faws$252Fapp"),
         ("IAM::Policy", 'a"<b', "us-east-1", "#/search?query=a%22%3Cb"),
     ],
 )

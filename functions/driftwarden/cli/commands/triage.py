@@ -89,7 +89,10 @@ def explain_resource(
 
 
 def _load_history(session: CommandSession, ref: StackRef, reports_bucket: ReportBucket) -> FindingHistory:
-    return load_history(reports_bucket, StackId.from_ref(ref, session.clients.account_id)).history
+    stored = load_history(reports_bucket, StackId.from_ref(ref, session.clients.account_id))
+    if stored.corrupt_body is not None:
+        session.out.warn("the finding history is corrupt and appears empty. The next scan rebuilds it.")
+    return stored.history
 
 
 def _parse_deploy_time(last_modified: str | None) -> datetime | None:

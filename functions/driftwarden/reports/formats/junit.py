@@ -71,6 +71,8 @@ def _add_failure(case: ET.Element, rows: Sequence[FindingRow]) -> None:
 
 
 def _format_lines(rows: Sequence[FindingRow]) -> Iterator[str]:
+    if rows[0].physical_id:
+        yield _escape(f"Physical id: {rows[0].physical_id}")
     for row in rows:
         difference = f": {row.difference}" if row.difference else ""
         yield _escape(f"[{row.severity.value}] {row.title}{difference}")

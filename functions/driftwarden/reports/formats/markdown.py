@@ -50,6 +50,8 @@ def _format_row(row: FindingRow) -> str:
     difference = f": {_format_code_span(shorten(row.difference, _MAX_TEXT_LENGTH))}" if row.difference else ""
     change = f"{_format_code_span(row.path)} {row.kind_label}{difference}".strip()
     resource, reason = _format_code_span(row.logical_id), _escape(row.reason)
+    if row.physical_id:
+        resource += f" ({_format_code_span(shorten(row.physical_id, _MAX_TEXT_LENGTH))})"
     cells = (row.severity.value, _format_stack(row.stack, row.region), resource, change, reason)
     # Even in a code span a bare pipe ends the cell.
     inside = " | ".join(cell.replace("|", r"\|") for cell in cells)

@@ -88,6 +88,7 @@ def _build_event(scan: ReportView, row: FindingRow, class_uid: int, class_name: 
                 "type": row.resource_type,
                 "region": row.region,
                 "group": {"name": row.stack, "type": "stack"},
+                **({"data": {"physical_id": row.physical_id}} if row.physical_id else {}),
             }
         ],
         "cloud": {"provider": "AWS", "region": row.region, "account": {"uid": scan.account or "unknown"}},

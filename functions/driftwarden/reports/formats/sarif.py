@@ -109,6 +109,8 @@ def _build_result(scan: ReportView, row: FindingRow) -> dict[str, Any]:
             "type": row.resource_type,
             "path": row.path,
             "kind": row.kind,
+            **({"physicalId": row.physical_id} if row.physical_id else {}),
+            **({"consoleUrl": row.console_url} if row.console_url else {}),
         },
     }
 

@@ -103,7 +103,7 @@ _API_READER = ResourceType(
 
 API = ParentType(
     name="AWS::ApiGateway::RestApi",
-    console_page="apigateway/main/apis/{id}/resources",
+    console_page="apigateway/main/apis/{id}/resources?api={id}",
     service="apigateway",
     not_found_codes=("NotFoundException",),
     children=REST_API_CHILDREN,

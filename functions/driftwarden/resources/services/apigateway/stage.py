@@ -96,7 +96,7 @@ _STAGE = build_patch_write("UpdateStage", {"restApiId": REST_API, "stageName": "
 
 STAGE = ResourceType(
     name="AWS::ApiGateway::Stage",
-    console_page="apigateway/main/apis/{props.RestApiId}/stages",
+    console_page="apigateway/main/apis/{props.RestApiId}/stages?api={props.RestApiId}",
     service="apigateway",
     camel_case_api=True,
     not_found_codes=NOT_FOUND_CODES,
