@@ -23,7 +23,7 @@ _ID_HOST: Final = re.compile(
     r"(?:^|\.)(?:amazonaws\.com(?:\.cn)?|aws\.amazon\.com|(?:docs|drive)\.google\.com)$"
 )
 _HEXADECIMAL: Final = re.compile(r"(?i)(?=.*[a-f])[0-9a-f\-]{20,}")
-_BASE36: Final = re.compile(r"(?:[a-z]*+\d++){2,}+[a-z]*+")
+_BASE36: Final = re.compile(r"(?:[a-z]*+\d++){2,}[a-z]*+")
 _WORD: Final = re.compile(r"[A-Z]?[a-z]{3,}")
 _CONSONANTS: Final = re.compile(r"(?i)[^aeiouy]{4}|^[^aeiouy]+$|q[^u]")
 _SEPARATED_WORD: Final = re.compile(r"(?<![^_\-])(?:[a-z]+|[A-Z]+|\d+)(?![^_\-])")
