@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
+from driftwarden.remediation.approval.notification_text import render_nested_advice
 from driftwarden.remediation.approval.review import build_review
 from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
 from driftwarden.remediation.approval.selection import get_removable_paths
@@ -18,6 +21,7 @@ from driftwarden.remediation.remaining import list_remaining_drift
 from plan_revert.runs import find_next_run
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RevertRequest, dispatch_step, get_current_time, parse_input
+from runtime.nested_stacks import find_nested_stacks
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
@@ -50,7 +54,14 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     }
     logger.info("Plan created", extra={"result": response})
     if not content.resources and not get_removable_paths(content):
-        return {**response, **_explain_empty_plan(content, stack), "number": 0, "name": "", "review": {}}
+        nested = _list_drifted_nested_stacks(environment, request.ref)
+        return {
+            **response,
+            **_explain_empty_plan(content, stack, nested),
+            "number": 0,
+            "name": "",
+            "review": {},
+        }
     return {
         **response,
         "review": build_review(plan, environment.build_approval_links(plan)),
@@ -58,7 +69,24 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     }
 
 
-def _explain_empty_plan(content: PlanContent, stack: RevertibleStack) -> dict[str, Any]:
+def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackRef) -> list[str]:
+    """Return the names of the stacks nested in `root` that have drift or could not be compared."""
+    store = environment.get_revertible_stack(root).open_store()
+    pending, seen, drifted = set(find_nested_stacks(store, root)), {root}, []
+    while pending:
+        seen.add(ref := pending.pop())
+        try:
+            pending |= set(find_nested_stacks(store, ref)) - seen
+            plan = environment.get_revertible_stack(ref).create_plan()
+            if plan.resources or plan.removals or plan.refused:
+                drifted.append(ref.name)
+        except DriftwardenError as error:
+            logger.warning("Failed to scan nested stack %s (%s)", ref.name, type(error).__name__)
+            drifted.append(ref.name)
+    return sorted(drifted)
+
+
+def _explain_empty_plan(content: PlanContent, stack: RevertibleStack, nested: list[str]) -> dict[str, Any]:
     """Distinguish a stack without drift from unrevertible drift and from empty state."""
     blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
     blockers += [
@@ -66,17 +94,14 @@ def _explain_empty_plan(content: PlanContent, stack: RevertibleStack) -> dict[st
         for removal in content.removals
         for item in removal.items
     ]
+    advice = f". {render_nested_advice(nested, content.region)}" if nested else ""
     if blockers:
         reasons = [shorten(text, _MAX_REASON_LENGTH) for text in blockers[:_MAX_LISTED]]
         more = len(blockers) - len(reasons)
-        explanation = "; ".join([*reasons, f"and {more} more"] if more else reasons)
+        explanation = "; ".join([*reasons, f"and {more} more"] if more else reasons) + advice
         return {"outcome": "nothingRevertible", "why": f"None of the drift can be reverted: {explanation}"}
-    if nested := stack.list_drifted_nested_stacks():
-        explanation = (
-            f"Stack {content.stack} has no drift, but {len(nested)} of its nested stacks may. A plan covers "
-            f"one stack, so request a revert of each: {', '.join(nested[:_MAX_LISTED])}."
-        )
-        return {"outcome": "nothingRevertible", "why": explanation}
+    if nested:
+        return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
     if stack.is_empty():
         explanation = (
             f"The state of stack {content.stack} in {content.region} records no resource, so nothing was "
@@ -100,6 +125,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         resources=verify_resources(decision, plan_stack(rescan)),
         still_drifted=list_remaining_drift(rescan.report.findings),
         not_compared=[finding.logical_id for finding in rescan.report.findings if finding.cause],
+        nested_stacks=_list_drifted_nested_stacks(environment, run.ref),
     )
     environment.audit_store.put_verification(verification)
     return {

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Collection
 from typing import Any, TypeAlias
 
-from driftwarden.core.errors import DriftwardenError, PublishError, StateError, StateNotFound
+from driftwarden.core.errors import DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -16,19 +16,6 @@ from runtime.function import logger
 
 StackScan: TypeAlias = Callable[[StackRef, list[StackRef]], dict[str, Any]]
 """Scans one stack and appends its nested stacks to the list, even if the scan then fails."""
-
-
-def find_nested_stacks(store: StateStore, ref: StackRef) -> list[StackRef]:
-    """Return the stacks nested in `ref`. If listing fails, return the children that its state records."""
-    try:
-        return list(store.list_nested(ref))
-    except StateError as error:
-        logger.warning("Failed to list nested stacks: %s", error)
-    return [
-        StackRef(f"{ref.name}~{record.logical_id}", ref.region)
-        for record in store.load(ref).records.values()
-        if record.resource_type == "AWS::CloudFormation::Stack"
-    ]
 
 
 def is_declared_by_parent(store: StateStore, ref: StackRef) -> bool:

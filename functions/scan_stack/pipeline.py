@@ -16,8 +16,9 @@ from driftwarden.secrets.redact import Redactor
 from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.store import StateStore
+from runtime.nested_stacks import find_nested_stacks
 from runtime.scan_event import ScanEvent
-from scan_stack.nested import find_nested_stacks, is_declared_by_parent
+from scan_stack.nested import is_declared_by_parent
 from scan_stack.partial import SkippedScan, postpone_if_deploying, select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 from scan_stack.shards import ShardPlan, needs_sharding, select_shard_resources

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
@@ -58,3 +59,34 @@ def test_nested_stack_inherits_the_permission_to_revert(nested: Any) -> None:
     assert nested.plan(stack=NESTED)["resources"] == 1
     with pytest.raises(GateError):
         nested.plan(stack="Shopping")
+
+
+@pytest.mark.parametrize("can_list", [True, False])
+def test_request_for_a_clean_parent_gives_a_working_input(nested: Any, can_list: bool) -> None:
+    if not can_list:
+        nested.calls.fail("ListObjectsV2", "AccessDenied")
+    (request,) = re.findall(r"\{.*?\}", nested.plan()["why"])
+    nested.calls.recover()
+    assert nested.plan(**json.loads(request))["resources"] == 1
+
+
+def test_unrevertible_parent_names_its_nested_stacks(nested: Any) -> None:
+    nested.harness.sqs.delete_queue(QueueUrl=nested.queues["Returns"])
+    del nested.queues["Orders"]
+    nested.record()
+    assert re.search(f"Returns .*{NESTED}", nested.plan()["why"])
+
+
+def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested: Any) -> None:
+    nested.harness.s3.put_object(Bucket="state", Key="cdkd/Shop~Bad/us-east-1/state.json", Body=b"{")
+    del nested.queues["Orders"]
+    nested.record()
+    nested.drift("Returns")
+    plan = nested.approved()
+    nested.execute(plan)
+    nested.verify(plan)
+    assert NESTED in nested.notify(plan)["cause"]
+    (outcome,) = (alert for alert in nested.harness.alerts() if "nestedStacks" in alert["Message"])
+    assert outcome["Subject"].endswith("reverted, 2 nested stack(s) not reverted")
+    unreadable, drifted = json.loads(outcome["Message"])["nestedStacks"]
+    assert (unreadable["stack"], nested.plan(**drifted)["resources"]) == ("Shop~Bad", 1)

@@ -43,3 +43,9 @@ def test_fleet_patterns_and_owners_apply_to_descendants() -> None:
     names = [*FAMILY, "Shop~Web", "Shopping"]
     assert [name for name in names if source.includes(StackRef(name, REGION))] == ["Shop", "Shop~Web"]
     assert source.get_owner("Shop~Web") == "retail"
+
+
+def test_why_finds_the_resource_in_a_nested_stack(run: CliRunner, family: None) -> None:
+    assert "VisibilityTimeout: drift" in run("drift", "Shop", "--why", "Queue").out
+    put_state(FAMILY[1], {"Queue": build_queue_state(create_queue("returns"))})
+    assert ", ".join(FAMILY[1:]) in run("drift", "Shop", "--why", "Queue").output

@@ -94,7 +94,7 @@ def print_rule_traces(
     Raises:
         ReadError: The resource could not be compared.
     """
-    state = load_single_stack(session, stack, stack_region)
+    state = _find_recording_stack(session, load_single_stack(session, stack, stack_region), logical_id)
     record = get_readable_resource(state, logical_id)
     resolver = LiveResolver(session.clients, session.redactor)
     resolver.register_stack_secrets(state)
@@ -127,6 +127,22 @@ def print_rule_traces(
         origin = f"{trace.source_file}: {trace.evidence}" if trace.evidence else trace.source_file
         session.out.print_line(f"{path}: {verdict}. {trace.rule} [{origin}]")
     return 0
+
+
+def _find_recording_stack(session: CommandSession, root: StackState, logical_id: str) -> StackState:
+    """Return the nested stack that records a resource which `root` lacks, otherwise `root`."""
+
+    def has_resource(state: StackState) -> bool:
+        logical_ids = list_logical_ids(state)
+        return expand_logical_id(logical_id, logical_ids) in logical_ids
+
+    if has_resource(root):
+        return root
+    found = list(filter(has_resource, map(session.store.load, session.store.list_nested(root.ref))))
+    if len(found) > 1:
+        names = ", ".join(state.ref.name for state in found)
+        raise UsageError(f"Several nested stacks record {logical_id}. Specify one of: {names}.")
+    return found[0] if found else root
 
 
 def print_permissions(

@@ -145,6 +145,8 @@ class Verification(_RunDocument):
     """All drift in the stack after the revert, approved or not, most severe first."""
     not_compared: list[str] = Field(default=[])
     """Logical ids of the resources that the rescan could not fully compare."""
+    nested_stacks: list[str] = Field(default=[])
+    """Names of the nested stacks that have drift or could not be compared. Each needs its own request."""
 
 
 class RunStatus(StrEnum):

@@ -25,6 +25,7 @@ from driftwarden.remediation.approval.notification_fields import (
     MAX_NAME_LENGTH,
     MAX_TEXT_LENGTH,
     build_decision_inputs,
+    build_nested_input,
     build_refused_entry,
     build_remaining_entry,
     build_removal_entry,
@@ -123,11 +124,19 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     if remaining:
         level = remaining[0].severity
         summary += f", {len(remaining):,} still drifted"
+    if nested := verification.nested_stacks if verification else []:
+        level = "warning" if level == "info" and not remaining else level
+        summary += f", {len(nested):,} nested stack(s) not reverted"
     return _build_largest_fitting(
         lambda limit: _build_stack_notification(
             _build_outcome_payload(outcome, links, limit), render_outcome_text, level, summary
         ),
-        max(len(outcome.results), len(verification.resources) if verification else 0, len(remaining)),
+        max(
+            len(outcome.results),
+            len(verification.resources) if verification else 0,
+            len(remaining),
+            len(nested),
+        ),
     )
 
 
@@ -346,6 +355,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
     )
     verified = verification.resources if verification else []
     remaining = verification.still_drifted if verification else []
+    nested = verification.nested_stacks if verification else []
     unverified = [entry for entry in verified if entry.proof != "inSync"]
     return {
         "schemaVersion": SCHEMA_VERSION,
@@ -380,9 +390,14 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
             for entry in unverified[:limit]
         ],
         "stillDrifted": [build_remaining_entry(entry) for entry in remaining[:limit]],
+        "nestedStacks": [build_nested_input(name, outcome.region) for name in nested[:limit]],
         "notCompared": len(verification.not_compared) if verification else 0,
         "omitted": count_omitted(
-            limit, results=len(results), unproved=len(unverified), stillDrifted=len(remaining)
+            limit,
+            results=len(results),
+            unproved=len(unverified),
+            stillDrifted=len(remaining),
+            nestedStacks=len(nested),
         ),
         "error": None if outcome.error is None else shorten(outcome.error, 2 * MAX_TEXT_LENGTH),
         "outcome": {"uri": links.document.uri, "console": links.document.console_url},

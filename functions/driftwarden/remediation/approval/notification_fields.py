@@ -82,6 +82,11 @@ def build_remaining_entry(drift: RemainingDrift) -> dict[str, str]:
     return {name: shorten(text, MAX_TEXT_LENGTH) for name, text in drift.to_dict().items()}
 
 
+def build_nested_input(stack: str, region: str) -> dict[str, str]:
+    """Build the `revert` input to paste for a nested stack."""
+    return {"stack": stack, "region": region, "reason": "Revert the drift in a nested stack"}
+
+
 def build_warning_entries(plan: PlanContent) -> list[dict[str, str]]:
     """Build an entry for each of a plan's warnings, most severe first."""
     return [

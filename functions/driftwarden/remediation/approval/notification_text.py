@@ -8,8 +8,13 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.truncate import shorten
+from driftwarden.remediation.approval.notification_fields import build_nested_input
 from driftwarden.remediation.remaining import RemainingDrift
 
+_NESTED_ADVICE: Final = (
+    "These nested stacks have drift or could not be compared. Request a revert with each input:"
+)
+_MAX_NESTED_INPUTS: Final = 10
 _MAX_CAUSES: Final = 20
 """A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
 _UNCHANGED_LABELS: Final = {
@@ -83,7 +88,16 @@ def render_cause(outcome: dict[str, Any], uri: str) -> str:
     if remaining := (outcome["verification"] or {}).get("stillDrifted"):
         worst = RemainingDrift.model_validate(remaining[0])
         summary += f". {len(remaining):,} still drifted, most severe: {worst.description}"
+    if nested := (outcome["verification"] or {}).get("nestedStacks"):
+        summary += f". {render_nested_advice(nested, outcome['region'])}"
     return f"{summary}. Details: {uri}"
+
+
+def render_nested_advice(names: list[str], region: str) -> str:
+    """Render one line with the `revert` inputs for nested stacks that need their own request."""
+    inputs = [json.dumps(build_nested_input(name, region)) for name in names[:_MAX_NESTED_INPUTS]]
+    more = f" and {len(names) - len(inputs):,} more" if len(names) > len(inputs) else ""
+    return f"{_NESTED_ADVICE} {' '.join(inputs)}{more}"
 
 
 def render_waiting_text(payload: dict[str, Any]) -> str:
@@ -239,6 +253,10 @@ def _render_remaining_drift(payload: dict[str, Any]) -> Iterator[str]:
     yield from _render_omitted(payload, "stillDrifted", "the outcome")
     if payload["notCompared"]:
         yield from ("", f"The rescan could not fully compare {payload['notCompared']:,} resource(s).")
+    if payload["nestedStacks"]:
+        yield from ("", "NESTED STACKS NOT REVERTED", f"  {_NESTED_ADVICE}")
+    yield from (f"  {json.dumps(request)}" for request in payload["nestedStacks"])
+    yield from _render_omitted(payload, "nestedStacks", "the outcome")
 
 
 def _render_results(payload: dict[str, Any]) -> Iterator[str]:

@@ -10,6 +10,7 @@ from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.approval.client import PlanRecord
 from driftwarden.remediation.approval.documents import SelectionEntry
+from driftwarden.remediation.approval.notification_text import render_nested_advice
 from driftwarden.remediation.plan_models import PlanContent, PlannedChange
 from driftwarden.remediation.risks import list_plan_warnings
 
@@ -88,6 +89,8 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
         if verification and verification.still_drifted:
             yield "Still drifted:"
             yield from (f"  {entry.description}" for entry in verification.still_drifted)
+        if verification and verification.nested_stacks:
+            yield render_nested_advice(verification.nested_stacks, verification.region)
 
 
 def _format_change(change: PlannedChange) -> str:

@@ -73,15 +73,13 @@ class RevertibleStack:
         )
         return scan_result
 
-    def list_drifted_nested_stacks(self) -> list[str]:
-        """Return the names of the nested stacks that have drifted or could not be compared."""
-        refs = self._create_store(self._get_clients()).list_nested(self.ref)
-        plans = (replace(self, ref=ref).create_plan() for ref in refs)
-        return [plan.stack for plan in plans if plan.resources or plan.removals or plan.refused]
+    def open_store(self) -> StateStore:
+        """Return the state store that contains the stack."""
+        return self._create_store(self._get_clients())
 
     def is_empty(self) -> bool:
         """Return whether the stack's state contains no resources."""
-        return not self._create_store(self._get_clients()).load(self.ref).records
+        return not self.open_store().load(self.ref).records
 
     def create_reverter(self) -> Reverter:
         """Create the reverter that applies a plan to the stack's resources."""
@@ -139,7 +137,7 @@ class RevertibleStack:
         Raises:
             LockHeld: A deployment or an earlier revert attempt holds the lock.
         """
-        with self._create_store(self._get_clients()).lock(self.ref, LockOperation.REVERT):
+        with self.open_store().lock(self.ref, LockOperation.REVERT):
             pass
 
     def _get_clients(self) -> Clients:
