@@ -58,17 +58,17 @@ def deploy_parent(sandbox: Sandbox, case: Case) -> Steps:
     return steps
 
 
-def deploy_other_stack(sandbox: Sandbox, *resources: Resource) -> None:
+def deploy_other_stack(sandbox: Sandbox, *resources: Resource, region: str = REGION) -> None:
     rows = {
         f"Child{number}": {
-            "resourceType": f"AWS::{name}",
+            "resourceType": name if name.startswith("Custom::") else f"AWS::{name}",
             "physicalId": physical_id,
             "properties": properties,
         }
         for number, (name, physical_id, properties) in enumerate(resources)
     }
-    body = json.dumps({"version": 8, "stackName": "Other", "region": REGION, "resources": rows})
-    sandbox.client("s3").put_object(Bucket=BUCKET, Key=f"cdkd/Other/{REGION}/state.json", Body=body)
+    body = json.dumps({"version": 8, "stackName": "Other", "region": region, "resources": rows})
+    sandbox.client("s3").put_object(Bucket=BUCKET, Key=f"cdkd/Other/{region}/state.json", Body=body)
     sandbox.store = StateStore(sandbox.clients)
 
 

@@ -51,6 +51,20 @@ def rest_authorizer(client: Client) -> Steps:
     yield "ApiGateway::Authorizer", created["id"], {"RestApiId": api}
 
 
+@case("ApiKeys", "high")
+def rest_key(client: Client) -> Steps:
+    gateway, (api, _) = client("apigateway"), _create_rest_api(client)
+    key = gateway.create_api_key(name="partner", value="planted-provider-value")["id"]
+    plan, unrelated = (
+        gateway.create_usage_plan(name=name, apiStages=[{"apiId": name, "stage": "prod"}])["id"]
+        for name in (api, "other")
+    )
+    gateway.create_usage_plan_key(usagePlanId=unrelated, keyId=key, keyType="API_KEY")
+    yield "ApiGateway::RestApi", api, {}
+    gateway.create_usage_plan_key(usagePlanId=plan, keyId=key, keyType="API_KEY")
+    yield "ApiGateway::UsagePlanKey", f"{key}:{plan}", {"KeyId": key, "UsagePlanId": plan}
+
+
 def _create_http_api(client: Client) -> str:
     return str(client("apigatewayv2").create_api(Name="shop", ProtocolType="HTTP")["ApiId"])
 

@@ -51,6 +51,15 @@ def vpn_gateway(client: Client) -> Steps:
     yield "EC2::VPCGatewayAttachment", f"VGW|{vpc}", {"VpcId": vpc, "VpnGatewayId": gateway}
 
 
+@case("TransitGatewayAttachments", "high")
+def transit_gateway_attachment(client: Client) -> Steps:
+    yield "EC2::VPC", (vpc := _create_vpc(client)), {}
+    gateway = client("ec2").create_transit_gateway()["TransitGateway"]["TransitGatewayId"]
+    request = {"TransitGatewayId": gateway, "VpcId": vpc, "SubnetIds": ["subnet-1"]}
+    created = client("ec2").create_transit_gateway_vpc_attachment(**request)["TransitGatewayVpcAttachment"]
+    yield "EC2::TransitGatewayAttachment", created["TransitGatewayAttachmentId"], request
+
+
 @case("PeeringConnections", "high")
 def peering(client: Client) -> Steps:
     yield "EC2::VPC", (vpc := _create_vpc(client)), {}

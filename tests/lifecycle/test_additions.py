@@ -229,11 +229,11 @@ def test_access_key_is_deactivated_not_deleted(sandbox: Sandbox) -> None:
     ] == ["Inactive"]
 
 
-@pytest.mark.parametrize("name", ["graphql_key", "pool_client", "pool_provider"])
+@pytest.mark.parametrize("name", ["graphql_key", "pool_client", "pool_provider", "rest_key"])
 def test_credentials_stay_out_of_reports_plans_and_acceptances(
     sandbox: Sandbox, leaks: Callable[[str, str], bool], name: str
 ) -> None:
-    parent, child = add(sandbox, name)[1].split("|")
+    parent, _, child = add(sandbox, name)[1].partition("|")
     secret = child if name == "graphql_key" else "planted-provider-value"
     if name == "pool_client":
         secret = sandbox.client("cognito-idp").describe_user_pool_client(UserPoolId=parent, ClientId=child)[
@@ -383,3 +383,52 @@ def test_rest_api_that_cloud_control_cannot_read_is_compared_with_its_children(
     template = {"Name": "store", "Policy": json.loads(document)}
     sandbox.record("Parent", "AWS::ApiGateway::RestApi", api, template, observed=False)
     assert list_paths(sandbox) == ["Name", "Methods.GET:/"]
+
+
+def test_peering_that_a_stack_in_another_region_requested_is_quiet(sandbox: Sandbox) -> None:
+    deploy_other_stack(sandbox, add(sandbox, "peering"), region="eu-west-3")
+    assert list_paths(sandbox) == []
+
+
+def test_subscription_to_a_same_named_topic_in_another_region_explains_nothing(sandbox: Sandbox) -> None:
+    kind, _, properties = add(sandbox, "subscription")
+    (live,) = sandbox.client("sns").list_subscriptions_by_topic(TopicArn=properties["TopicArn"])[
+        "Subscriptions"
+    ]
+    for region, count in ((REGION, 0), ("eu-west-3", 1)):
+        declared = {**live, "TopicArn": live["TopicArn"].replace(REGION, region)}
+        deploy_other_stack(sandbox, (kind, "id", declared), region="eu-west-3")
+        assert len(list_paths(sandbox)) == count
+
+
+def test_new_filter_on_an_accepted_subscription_is_drift(sandbox: Sandbox) -> None:
+    subscription = add(sandbox, "subscription")[1]
+    sandbox.accept()
+    sandbox.client("sns").set_subscription_attributes(
+        SubscriptionArn=subscription, AttributeName="FilterPolicy", AttributeValue='{"kind": ["a"]}'
+    )
+    (change,) = scan_parent(sandbox)
+    assert "FilterPolicy" in change.aws.keys() - change.state.keys()
+
+
+def test_function_can_be_named_by_a_partial_arn(sandbox: Sandbox) -> None:
+    kind, statement, _ = add(sandbox, "permission")
+    deploy_other_stack(sandbox, (kind, statement, {"FunctionName": f"{ACCOUNT}:function:fn"}))
+    assert list_paths(sandbox) == []
+
+
+def test_record_group_can_name_its_zone_per_record_in_any_case(sandbox: Sandbox) -> None:
+    record = add(sandbox, "dns_record")[2]["RecordSets"][0]
+    zone = sandbox.state.records["Parent"].properties["Name"].upper()
+    entry = {"Name": record["Name"], "Type": record["Type"], "HostedZoneName": zone}
+    deploy_other_stack(sandbox, ("Route53::RecordSetGroup", "id", {"RecordSets": [entry]}))
+    assert list_paths(sandbox) == []
+
+
+def test_custom_resource_of_any_type_counts_in_the_region_that_it_calls(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    call = {"action": "putMetricFilter", "parameters": {"logGroupName": GROUP, "filterName": "errors"}}
+    for region, count in ((REGION, 0), (None, 1)):
+        properties = {"Create": json.dumps({**call, "region": region})}
+        deploy_other_stack(sandbox, ("Custom::Filter", "id", properties), region="eu-west-3")
+        assert len(list_paths(sandbox)) == count

@@ -98,6 +98,14 @@ _BODY = {"basePath": "/v1", "paths": {"/pets/{id}": {"get": {}}}, "securityDefin
             {"Statement": [_LOG_DELIVERY]},
             {"Statement": [{**_LOG_DELIVERY, "Principal": "*"}]},
         ),
+        (
+            "KMS::Key Grants",
+            {
+                "GranteePrincipal": "AROAEXAMPLE234EXAMPLE:fn",
+                "Constraints": {"EncryptionContextEquals": {"aws:lambda:FunctionArn": "fn"}},
+            },
+            {"Constraints": {}},
+        ),
         ("KMS::Key Grants", _EBS_GRANT, {"GranteePrincipal": "arn:aws:sts::999999999999:assumed-role/a/b"}),
         (
             "KMS::Key Grants",

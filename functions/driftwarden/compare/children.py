@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import glob
-import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -14,17 +13,21 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import SiblingLookup
 
-SDK_CALL_TYPE: Final = "Custom::AWS"
-"""The type of CDK's `AwsCustomResource`, whose `Create` and `Update` properties each hold one API call."""
-
+_GLOBALLY_NAMED: Final = ("AWS::IAM::", "AWS::Route53::", "AWS::S3::")
 _MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
+_REGIONAL_ARN: Final = re.compile(r"arn:[^:]+:[^:]+:(?P<region>[^:]+):")
 _SECRET_SUFFIX: Final = re.compile(r"-[A-Za-z0-9]{6}$")
 
 
 def find_declarations(
-    collection: ChildCollection, children: Sequence[Child], parent: ResourceState, resources: SiblingLookup
+    collection: ChildCollection,
+    children: Sequence[Child],
+    parent: ResourceState,
+    resources: SiblingLookup,
+    region: str,
 ) -> list[ResourceState | None]:
     """Find the resource that declares each live child, including CDK `AwsCustomResource` calls.
 
@@ -33,6 +36,7 @@ def find_declarations(
         children: Items of the service's list response.
         parent: The resource that they are attached to.
         resources: The resources to search, from this stack or others.
+        region: The parent's region.
 
     Returns:
         One entry per child, in order: the declaring resource, or None.
@@ -43,7 +47,7 @@ def find_declarations(
         by_key = {
             key: record
             for record in resources.find_by_type(declaration.resource_type)
-            if _targets_parent(declaration, record, names)
+            if _targets_parent(declaration, record, names, region)
             for key in (_list_keys(declaration, record) if collection.identity else [""])
         }
         if by_key:
@@ -51,10 +55,11 @@ def find_declarations(
                 owner or by_key.get(collection.identify(child, declaration.child_key))
                 for owner, child in zip(owners, children, strict=True)
             ]
-    for record in resources.find_by_type(SDK_CALL_TYPE):
-        for request in _list_sdk_requests(record, collection.created_by, names):
+    for call in find_sdk_calls(resources, collection.created_by):
+        is_in_scope = call.region in ("", region) or parent.resource_type.startswith(_GLOBALLY_NAMED)
+        if is_in_scope and _names_parent(iter_strings(call.request), names, region):
             owners = [
-                owner or (record if _creates(request, collection, child, names) else None)
+                owner or (call.record if _creates(call.request, collection, child, names) else None)
                 for owner, child in zip(owners, children, strict=True)
             ]
     return owners
@@ -70,13 +75,23 @@ def list_parent_names(parent: ResourceState) -> set[str]:
     return {name}
 
 
-def _targets_parent(declaration: DeclaredBy, record: ResourceState, names: set[str]) -> bool:
+def _targets_parent(declaration: DeclaredBy, record: ResourceState, names: set[str], region: str) -> bool:
     if not declaration.parent:
         return True
     references = list(iter_strings(get_path(record.properties, declaration.parent)))
+    if declaration.ignore_case:
+        references, names = [text.lower() for text in references], names | {name.lower() for name in names}
     if not references or any("{{resolve:" in reference for reference in references):
         references += re.split(r"[|,]", record.physical_id)
-    return not names.isdisjoint(map(parse_resource_name, references))
+    return _names_parent(references, names, region)
+
+
+def _names_parent(references: Iterable[str], names: set[str], region: str) -> bool:
+    return any(
+        parse_resource_name(text) in names
+        for text in references
+        if not (arn := _REGIONAL_ARN.match(text)) or arn["region"] == region
+    )
 
 
 def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
@@ -85,22 +100,6 @@ def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
     if declaration.keys:
         return iter_strings(record.properties.get(declaration.keys))
     return [record.physical_id.rpartition("|")[2]]
-
-
-def _list_sdk_requests(record: ResourceState, operation: str, names: set[str]) -> Iterator[Mapping[str, Any]]:
-    """Yield the parameters with which a custom resource calls `operation` on the parent."""
-    for event in ("Create", "Update"):
-        call = record.properties.get(event)
-        try:
-            call = json.loads(call) if isinstance(call, str) else call
-        except ValueError:
-            continue
-        action, request = str(get_path(call, "action")), get_path(call, "parameters")
-        is_same_call = action.removesuffix("Command").lower() == operation.lower() and isinstance(
-            request, Mapping
-        )
-        if is_same_call and not names.isdisjoint(map(parse_resource_name, iter_strings(request))):
-            yield request
 
 
 def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import chain
 
 from driftwarden.core.model import NO_OTHER_STACKS, Change, OtherStacks, ResourceState
+from driftwarden.resources.spec.sdk_calls import get_lookup_type
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,7 +29,7 @@ class ComparisonContext:
     def __post_init__(self) -> None:
         by_type: dict[str, list[ResourceState]] = {}
         for record in self.siblings.values():
-            by_type.setdefault(record.resource_type, []).append(record)
+            by_type.setdefault(get_lookup_type(record), []).append(record)
         object.__setattr__(self, "by_type", by_type)
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:

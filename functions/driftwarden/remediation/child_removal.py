@@ -138,4 +138,4 @@ class ChildRemover:
         for write in removal.writes:
             request = read.fill(write.params)
             if request is not ABSENT:
-                update.call(write.operation, request)
+                update.call(write.operation, request, already_applied_codes=write.already_applied_codes)

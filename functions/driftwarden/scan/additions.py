@@ -188,7 +188,7 @@ class AdditionScan:
     ) -> list[Child]:
         if not children:
             return []  # Looking up other stacks reads the state bucket.
-        owners = find_declarations(collection, children, self.read.record, resources)
+        owners = find_declarations(collection, children, self.read.record, resources, self.read.region)
         for child, owner in zip(children, owners, strict=True):
             if isinstance(owner, ForeignResource):
                 self._foreign.extend((path, owner) for path, _ in self._assign_paths(collection, [child]))

@@ -12,8 +12,8 @@ import orjson
 
 from driftwarden.core.credential_ids import CREDENTIAL_ID_TYPES, hash_credential_id
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ForeignResource, ResourceState, StackRef, StateOrigin
+from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.credentials import mask_credentials
@@ -63,11 +63,11 @@ def extract_declarations(stored: FetchedObject, ref: StackRef, bucket: str) -> S
     except StateUnreadable as error:
         return StackDeclarations(ref=ref, etag=stored.etag, failure=str(error))
     state = read_document(document, StackRef(ref.name, ref.region or get_legacy_region(document)), origin)
-    failure = f"The state of stack {format_stack_name(state.ref)} has entries that cannot be read."
+    failure = "Some of its entries cannot be read."
     rows = defaultdict(list)
     try:
         for record in state.records.values():
-            rows[record.resource_type].append(_summarize(record))
+            rows[get_lookup_type(record)].append(_summarize(record))
         by_type = {name: zlib.compress(orjson.dumps(items), 1) for name, items in rows.items()}
     except (RecursionError, orjson.JSONEncodeError):
         return StackDeclarations(ref=state.ref, etag=stored.etag, failure=failure)

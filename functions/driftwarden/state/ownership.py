@@ -14,22 +14,27 @@ from typing import Final
 from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ForeignResource, OtherStacks, StackRef
+from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.declarations import StackDeclarations, extract_declarations
 from driftwarden.state.keys import StateKeys
 
 _MAX_CONCURRENT_DOWNLOADS: Final = 16
+_MAX_NAMED_FAILURES: Final = 10
 
 _CROSS_REGION_TYPES: Final = (
+    "AWS::Chatbot::",
     "AWS::CloudFront::",
+    "AWS::EC2::VPCPeeringConnection",
     "AWS::IAM::",
     "AWS::Route53::",
     "AWS::S3::BucketPolicy",
     "AWS::SNS::Subscription",
     "Custom::CrossAccountZoneDelegation",
     "Custom::S3BucketNotifications",
+    SDK_CALL_TYPE,
 )
-"""Prefixes of the types that identify their target by a global name or an ARN."""
+"""Prefixes of the types that can attach something to a resource of a stack in another region."""
 
 _cache: Final[dict[tuple[str, str], dict[str, StackDeclarations]]] = {}
 """Declarations by (bucket, prefix) and object key. Reused by warm Lambda invocations."""
@@ -42,7 +47,7 @@ class OwnershipIndex:
         self._bucket = bucket
         self._keys = keys
         self._lock = threading.RLock()
-        self._stacks: list[StackDeclarations] | None = None
+        self._stacks: dict[str, StackDeclarations] | None = None
         self._listing_failure = ""
         self._by_type: dict[str, list[ForeignResource]] = {}
 
@@ -55,27 +60,37 @@ class OwnershipIndex:
         with self._lock:
             if type_name not in self._by_type:
                 self._by_type[type_name] = [
-                    resource for stack in self._load() for resource in stack.list_resources(type_name)
+                    resource
+                    for stack in self._load().values()
+                    for resource in stack.list_resources(type_name)
                 ]
             return self._by_type[type_name]
 
     def describe_failure(self, excluded: StackRef) -> str:
         """Return why a stack other than `excluded` could not be checked, or ""."""
-        failures = [stack.failure for stack in self._load() if stack.failure and stack.ref != excluded]
-        if len(failures) > 1:
-            return f"{failures[0]} {len(failures) - 1} more stack(s) could not be read."
-        return failures[0] if failures else self._listing_failure
+        failures = {
+            format_untrusted(f"s3://{self._bucket.name}/{key}"): stack.failure
+            for key, stack in self._load().items()
+            if stack.failure and stack.ref != excluded
+        }
+        if not failures:
+            return self._listing_failure
+        first, *others = failures
+        text = failures[first] if first in failures[first] else f"{first}: {failures[first]}"
+        if len(others) > _MAX_NAMED_FAILURES:
+            others[_MAX_NAMED_FAILURES:] = [f"and {len(others) - _MAX_NAMED_FAILURES:,} more"]
+        return f"{text} Also unreadable: {', '.join(others)}." if others else text
 
-    def _load(self) -> list[StackDeclarations]:
+    def _load(self) -> dict[str, StackDeclarations]:
         with self._lock:
             if self._stacks is None:
                 try:
                     self._stacks = self._refresh_cache()
                 except StateError as error:
-                    self._stacks, self._listing_failure = [], str(error)
+                    self._stacks, self._listing_failure = {}, str(error)
             return self._stacks
 
-    def _refresh_cache(self) -> list[StackDeclarations]:
+    def _refresh_cache(self) -> dict[str, StackDeclarations]:
         location = (self._bucket.name, self._keys.root)
         cached = _cache.get(location, {})
         etags = self._bucket.list_etags(self._keys.root)
@@ -89,13 +104,15 @@ class OwnershipIndex:
         superseded = {
             StackRef(r.name, region) for r in refs.values() if r.region for region in (r.region, "")
         }
-        return [stacks[key] for key, ref in refs.items() if ref.region or stacks[key].ref not in superseded]
+        return {
+            key: stacks[key] for key, ref in refs.items() if ref.region or stacks[key].ref not in superseded
+        }
 
     def _download(self, key: str, ref: StackRef) -> StackDeclarations:
         try:
             stored = self._bucket.get(key)
         except StateError as error:
-            return StackDeclarations(ref=ref, failure=f"Stack {format_untrusted(ref.name)}: {error}")
+            return StackDeclarations(ref=ref, failure=str(error))
         return extract_declarations(stored, ref, self._bucket.name) if stored else StackDeclarations(ref=ref)
 
 

@@ -300,3 +300,83 @@ def test_captured_rule_of_another_stack_is_no_template_mismatch(run: CliRunner) 
     put_state("Billing", {}, body=b"{")
     assert run(*REVERT, "--strict").status == 2
     assert "5432" in str(parent.read())
+
+
+def build_sdk_row(action: str, **parameters: Any) -> dict[str, Any]:
+    return build_row("Custom::AWS", "id", Create=json.dumps({"action": action, "parameters": parameters}))
+
+
+PORT = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432}
+INGRESS = "AWS::EC2::SecurityGroupIngress"
+
+
+def test_declared_rule_explains_only_the_same_peer(run: CliRunner) -> None:
+    parent = create_security_group()
+    parent.row["properties"]["GroupName"] = "db"
+    parent.deploy(run)
+    group = parent.attach(5432)["properties"]["GroupId"]
+    permission = {**PORT, "IpRanges": [{"CidrIp": "10.0.0.0/16"}]}
+    for row, status in (
+        (build_row(INGRESS, "id", GroupName="db", CidrIp="10.0.0.0/16", **PORT), 0),
+        (build_sdk_row("authorizeSecurityGroupIngress", GroupId=group, IpPermissions=[permission]), 0),
+        (build_row(INGRESS, "id", GroupId=group, SourceSecurityGroupName="web", **PORT), 1),
+        (build_row(INGRESS, "id", GroupId=group, SourceSecurityGroupId=group, **PORT), 1),
+    ):
+        put_state("Billing", {"Rule": row})
+        assert run("drift", "Shop").status == status, row
+
+
+def test_declared_ports_of_an_all_traffic_rule_are_ignored(run: CliRunner) -> None:
+    parent, ports = create_security_group(), {"IpProtocol": "-1", "FromPort": 0, "ToPort": 65535}
+    group, ranges = parent.row["physicalId"], [{"CidrIp": "10.1.0.0/16"}]
+    permission: Any = {"IpProtocol": "-1", "IpRanges": ranges}
+    boto3.client("ec2").authorize_security_group_ingress(GroupId=group, IpPermissions=[permission])
+    parent.deploy(run)
+    put_state(
+        "Billing", {"Rule": build_row(INGRESS, f"{group}|-1|0|65535", GroupId=group, **ports, **ranges[0])}
+    )
+    result = run("drift", "--all", "--strict")
+    assert result.status == 0, result.output
+
+
+def build_put_policy_row(action: str) -> dict[str, Any]:
+    return build_sdk_row(
+        "putUserPolicy", UserName="app", PolicyName="p2", PolicyDocument=json.dumps(build_policy(action))
+    )
+
+
+NOTIFICATION = {"QueueArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:q2", "Events": ["s3:ObjectCreated:*"]}
+
+
+@pytest.mark.parametrize(
+    ("create", "row", "status"),
+    [
+        (create_user_with_inline_policies, build_row("AWS::IAM::Policy", "p2", Users=["APP"]), 0),
+        (create_user_with_inline_policies, build_put_policy_row("sqs:SendMessage"), 0),
+        (create_user_with_inline_policies, build_put_policy_row("sns:Publish"), 1),
+        (create_user_with_groups, build_sdk_row("AddUserToGroupCommand", UserName="app", GroupName="g2"), 0),
+        (create_user_with_groups, build_sdk_row("AddUserToGroupCommand", UserName="ci", GroupName="g2"), 1),
+        (
+            create_user_with_managed_policies,
+            build_sdk_row("attachUserPolicy", UserName="app", PolicyArn=f"arn:aws:iam::{ACCOUNT}:policy/p2"),
+            0,
+        ),
+        (
+            create_bucket,
+            build_sdk_row(
+                "putBucketNotificationConfiguration",
+                Bucket="uploads",
+                NotificationConfiguration={"QueueConfigurations": [NOTIFICATION]},
+            ),
+            0,
+        ),
+    ],
+)
+def test_global_attachment_is_quiet_only_if_the_declaration_matches(
+    run: CliRunner, create: Callable[[], Parent], row: dict[str, Any], status: int
+) -> None:
+    parent = create()
+    parent.deploy(run)
+    parent.attach(2)
+    put_state("Billing", {"Attachment": row}, region="eu-west-1")
+    assert run("drift", "Shop", "--strict").status == status

@@ -98,3 +98,15 @@ def test_cache_holds_no_secret() -> None:
     (resource,) = bucket.check().find_by_type(RULE)
     assert SECRET not in repr(resource)
     assert "hidden" not in repr(resource)
+
+
+def test_unreadable_files_are_named_and_readable_owners_still_count() -> None:
+    bucket = CountingBucket()
+    for number in range(13):
+        bucket.put(f"S{number}/us-east-1", resourceType=None)
+    bucket.put("Billing/us-east-1")
+    bucket.denied = {"cdkd/S1/us-east-1/state.json"}
+    failure = bucket.check().describe_failure()
+    assert all(f"s3://{bucket.name}/cdkd/S{number}/us-east-1/state.json" in failure for number in range(11))
+    assert failure.endswith("and 2 more.")
+    assert [found.stack.name for found in bucket.check().find_by_type(RULE)] == ["Billing"]

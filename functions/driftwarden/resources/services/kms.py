@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, SeverityLevel
@@ -23,6 +24,8 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
 
 _NOT_FOUND = ("NotFoundException",)
+_DELETED_ROLE_SESSION = re.compile(r"AROA[A-Z0-9]+:[^:]+")
+"""A grant shows the unique id of a role that no longer exists, in place of its ARN."""
 _SYMMETRIC = "SYMMETRIC_DEFAULT"
 
 
@@ -77,17 +80,18 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
         return grantee == "AWS Internal" or grantee.endswith(
             (".amazonaws.com", ".amazonaws.com.cn", ".aws.internal")
         )
-    if read.account not in grantee.split(":"):
-        return False
     constraints = grant.get("Constraints", {})
     context = {
         **constraints.get("EncryptionContextSubset", {}),
         **constraints.get("EncryptionContextEquals", {}),
     }
+    has_service_context = any(key.startswith("aws:") for key in context)
+    if read.account not in grantee.split(":"):
+        return has_service_context and bool(_DELETED_ROLE_SESSION.fullmatch(grantee))
     is_service_role = any(
         marker in grantee for marker in ("aws:ec2-infrastructure", ":role/aws-service-role/")
     )
-    return is_service_role or (":assumed-role/" in grantee and any(key.startswith("aws:") for key in context))
+    return is_service_role or (":assumed-role/" in grantee and has_service_context)
 
 
 _KEY_ARN = build_arn_template("kms", "key/{name}")

@@ -44,12 +44,14 @@ class DeclaredBy:
             that the resource declares. By default, the last part of the physical id.
         child_key: The field of a live child, or a function of it, that is looked up in `keys`. By default,
             the child's identity.
+        ignore_case: Whether the parent's name is case-insensitive.
     """
 
     resource_type: str
     parent: str = ""
     keys: str | Callable[[ResourceState], Iterable[str]] = ""
     child_key: str | Callable[[Child], str] = ""
+    ignore_case: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,6 +190,7 @@ def parse_resource_name(reference: str) -> str:
         return reference.rpartition("/")[2]
     if reference.startswith("arn:"):
         reference = re.split(r"[:/]", reference.split(":", 5)[-1], maxsplit=1)[-1]
+    reference = re.sub(r"^\d{12}:function:", "", reference)  # Lambda accepts a partial ARN.
     return reference if "|" in reference else reference.partition(":")[0].removesuffix(".")
 
 

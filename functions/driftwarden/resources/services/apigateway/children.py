@@ -1,4 +1,4 @@
-"""Methods, resources, stages and authorizers of a REST API."""
+"""Methods, resources, stages, authorizers and API keys of a REST API."""
 
 from __future__ import annotations
 
@@ -22,12 +22,22 @@ _API: Final = {"restApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/restapis/{id}"
 _LIST_RESOURCES = list_call("GetResources", {**_API, "limit": 500}, "items")
 _GET_METHOD = Call("GetMethod", _API)
+_LIST_USAGE_PLANS = list_call("GetUsagePlans", {"limit": 500}, "items")
+_LIST_PLAN_KEYS = list_call("GetUsagePlanKeys", {"limit": 500}, "items")
 
 
 def _list_methods(read: ChildRead) -> Iterator[Child]:
     for resource in read.fetch(_LIST_RESOURCES):
         for method in resource.get("resourceMethods", ()):
             yield {"resourceId": resource["id"], "path": resource["path"], "httpMethod": method}
+
+
+def _list_api_keys(read: ChildRead) -> Iterator[Child]:
+    """List the keys of the usage plans that include a stage of the API, without their secret values."""
+    for plan in read.fetch(_LIST_USAGE_PLANS):
+        if any(stage.get("apiId") == read.id for stage in plan.get("apiStages", ())):
+            for key in read.fetch(_LIST_PLAN_KEYS, usagePlanId=plan["id"]):
+                yield {"usagePlanId": plan["id"], "id": key["id"], "name": key.get("name", "")}
 
 
 def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
@@ -96,6 +106,28 @@ REST_API_CHILDREN = (
             (_ARN + "/resources/{child.id}",),
             "the path is missing from the next deployment",
             has_dependents=_has_methods_or_subresources,
+        ),
+    ),
+    ChildCollection(
+        name="ApiKeys",
+        calls=(_LIST_USAGE_PLANS, _LIST_PLAN_KEYS),
+        list_children=_list_api_keys,
+        identity=lambda key: f"{key['usagePlanId']}:{key['id']}",
+        declared_by=(
+            DeclaredBy("AWS::ApiGateway::UsagePlanKey", keys=join_properties("UsagePlanId", "KeyId")),
+        ),
+        created_by="CreateUsagePlanKey",
+        level=SeverityLevel.HIGH,
+        effect="An added API key can call the API through a usage plan",
+        removal=Removal(
+            Write(
+                "DeleteUsagePlanKey",
+                {"usagePlanId": "{child.usagePlanId}", "keyId": "{child.id}"},
+                # Several APIs of the stack can share the usage plan.
+                already_applied_codes=("NotFoundException",),
+            ),
+            ("arn:{partition}:apigateway:{region}::/usageplans/{child.usagePlanId}/keys/{child.id}",),
+            "the key is kept, but loses access to every API in the usage plan",
         ),
     ),
     ChildCollection(

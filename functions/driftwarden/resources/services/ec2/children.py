@@ -41,6 +41,7 @@ def _links_to_vpc(item: Child, vpc_id: str) -> bool:
         return False
     links = (
         item,
+        {"VpcId": item.get("ResourceId")},
         item.get("RequesterVpcInfo", {}),
         item.get("AccepterVpcInfo", {}),
         *item.get("Attachments", ()),
@@ -153,6 +154,28 @@ VPC_CHILDREN = (
             Write("DeleteVpcPeeringConnection", {"VpcPeeringConnectionId": "{child.VpcPeeringConnectionId}"}),
             ("arn:{partition}:ec2:*:*:vpc-peering-connection/{child.VpcPeeringConnectionId}",),
             "traffic between the VPCs stops",
+        ),
+    ),
+    _build_vpc_collection(
+        "TransitGatewayAttachments",
+        # Unlike DescribeTransitGatewayVpcAttachments, this returns the gateway's owner.
+        _describe("TransitGatewayAttachments", "resource-id"),
+        identity="TransitGatewayAttachmentId",
+        declared_by=(
+            DeclaredBy("AWS::EC2::TransitGatewayAttachment"),
+            DeclaredBy("AWS::EC2::TransitGatewayVpcAttachment"),
+        ),
+        created_by="CreateTransitGatewayVpcAttachment",
+        level=SeverityLevel.HIGH,
+        effect="An added attachment connects the VPC to the networks of a transit gateway",
+        account_fields=("TransitGatewayOwnerId",),
+        removal=Removal(
+            Write(
+                "DeleteTransitGatewayVpcAttachment",
+                {"TransitGatewayAttachmentId": "{child.TransitGatewayAttachmentId}"},
+            ),
+            ("arn:{partition}:ec2:{region}:*:transit-gateway-attachment/{child.TransitGatewayAttachmentId}",),
+            "traffic through the transit gateway stops",
         ),
     ),
     _build_vpc_collection(

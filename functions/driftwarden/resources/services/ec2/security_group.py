@@ -6,6 +6,7 @@ EC2 returns permissions, each with lists of sources; CloudFormation has one flat
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
@@ -17,6 +18,7 @@ from driftwarden.resources.spec.converters import non_empty, normalize_ip_protoc
 from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
@@ -68,7 +70,9 @@ def _build_rule_key(rule: Mapping[str, Any]) -> frozenset[tuple[str, str]]:
     """Build a comparison key with normalized protocol, ports and CIDR blocks."""
     fields = {k: str(v) for k, v in rule.items() if v not in (None, "") and not _is_any_port(k, v)}
     fields |= {k: normalize_cidr(v) for k, v in fields.items() if k in _CIDRS}
-    return frozenset((fields | {"IpProtocol": normalize_ip_protocol(str(rule.get("IpProtocol")))}).items())
+    fields["IpProtocol"] = normalize_ip_protocol(str(rule.get("IpProtocol")))
+    ignored = () if fields["IpProtocol"] in _WITH_PORTS else ("FromPort", "ToPort")
+    return frozenset((k, v) for k, v in fields.items() if k not in ignored)
 
 
 def _is_any_port(name: str, value: Any) -> bool:
@@ -221,17 +225,25 @@ _RULES = CustomWrite(
 )
 
 
+def _is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether two rules have the same protocol, ports and peer."""
+    if declared.get("SourceSecurityGroupName"):
+        # EC2 returns only the id of the source group, so any group matches, but no address range does.
+        declared = {"SourceSecurityGroupId": live.get("SourceSecurityGroupId"), **declared}
+    peers = {name for _, fields in (*_SOURCES, *_DESTINATIONS) for name in fields.values()}
+    names = ("IpProtocol", "FromPort", "ToPort", *(peers - _NON_IDENTIFYING_FIELDS))
+    return _build_rule_key(_pick_present(declared, *names)) == _build_rule_key(_pick_present(live, *names))
+
+
 def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
     def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}"):
-            if refers_to(
-                other.properties.get("GroupId"), record
-            ) or record.physical_id == other.properties.get("GroupName"):
-                yield {
-                    key: value
-                    for key, value in other.properties.items()
-                    if key not in ("GroupId", "GroupName", "Description")
-                }
+        _, peers = _DIRECTIONS[f"SecurityGroup{kind}"]
+        declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
+        declarations += [call.request for call in find_sdk_calls(stack, f"AuthorizeSecurityGroup{kind}")]
+        for declared in declarations:
+            if refers_to(declared.get("GroupId") or declared.get("GroupName"), record, "GroupName"):
+                rules = [*_flatten_permissions(list_or_empty(declared.get("IpPermissions")), peers)]
+                yield from (partial(_is_declared_rule, rule) for rule in rules or [dict(declared)])
 
     return find_rules
 
@@ -295,13 +307,13 @@ def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
     groups = response.get("SecurityGroups")
     if groups is None:
         raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
-    _, protocol, *ports = context.parts
+    names = ("IpProtocol", "FromPort", "ToPort")
+    key = _build_rule_key(dict(zip(names, context.parts[1:], strict=True)))
     permissions = [
         p
         for group in groups
         for p in group.get("IpPermissions") or ()
-        if normalize_ip_protocol(str(p.get("IpProtocol"))) == normalize_ip_protocol(protocol)
-        and [str(p.get("FromPort", -1)), str(p.get("ToPort", -1))] == ports
+        if _build_rule_key(_pick_present(p, *names)) == key
     ]
     rule = _select_rule(list(_flatten_permissions(permissions, _SOURCES)), context)
     return rule if rule is ABSENT else rule | {"OfGroup": groups[0].get("GroupName")}

@@ -65,8 +65,13 @@ HOSTED_ZONE_CHILDREN = (
         identity=_identify,
         declared_by=(
             *(
-                DeclaredBy(f"AWS::Route53::{kind}", zone, _get_declared_records)
-                for kind in ("RecordSet", "RecordSetGroup")
+                DeclaredBy(f"AWS::Route53::{kind}", prefix + zone, _get_declared_records, ignore_case=True)
+                # A group can name its zone in each record instead.
+                for kind, prefix in (
+                    ("RecordSet", ""),
+                    ("RecordSetGroup", ""),
+                    ("RecordSetGroup", "RecordSets.0."),
+                )
                 for zone in ("HostedZoneId", "HostedZoneName")
             ),
             DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation),

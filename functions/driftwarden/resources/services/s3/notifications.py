@@ -10,6 +10,7 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import Converter, map_items, pick, to_request_value
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import (
     MatchByField,
     OwnedElementsFinder,
@@ -85,6 +86,16 @@ def _find_custom_resources(record: ResourceState, stack: SiblingLookup) -> Itera
             yield other.properties
 
 
+def _find_declared_configurations(record: ResourceState, stack: SiblingLookup) -> Iterator[Properties]:
+    """Yield the configurations, in the API's format, that any custom resource puts on this bucket."""
+    for custom in _find_custom_resources(record, stack):
+        yield custom["NotificationConfiguration"]
+    for call in find_sdk_calls(stack, "PutBucketNotificationConfiguration"):
+        configuration = call.request.get("NotificationConfiguration")
+        if isinstance(configuration, Mapping) and refers_to(call.request.get("Bucket"), record):
+            yield configuration
+
+
 def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
     """Return one (destination, event, *filters) tuple for each event of a notification."""
     if not isinstance(entry, Mapping):
@@ -113,11 +124,11 @@ def _is_part_of(declared: Any, entry: Any) -> bool:
 
 
 def build_custom_notification_finder(name: str) -> OwnedElementsFinder:
-    """Build a finder for the entries of list `name` that Custom::S3BucketNotifications resources declare."""
+    """Build a finder for the entries of list `name` that custom resources declare."""
 
     def find_entries(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        for custom in _find_custom_resources(record, stack):
-            for entry in convert_notifications(custom["NotificationConfiguration"]).get(name, ()):
+        for configuration in _find_declared_configurations(record, stack):
+            for entry in convert_notifications(configuration).get(name, ()):
                 yield partial(_is_part_of, entry)
 
     return find_entries
@@ -125,8 +136,8 @@ def build_custom_notification_finder(name: str) -> OwnedElementsFinder:
 
 def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -> Iterator[bool]:
     """Yield True if a custom resource enables EventBridge for the bucket."""
-    for custom in _find_custom_resources(record, stack):
-        if "EventBridgeConfiguration" in custom["NotificationConfiguration"]:
+    for configuration in _find_declared_configurations(record, stack):
+        if "EventBridgeConfiguration" in configuration:
             yield True
 
 

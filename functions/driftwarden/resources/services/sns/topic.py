@@ -194,6 +194,25 @@ def _format_endpoint(subscription: Child) -> str:
     return f"{subscription.get('Protocol')}:{endpoint}"
 
 
+_GET_SUBSCRIPTION = Call("GetSubscriptionAttributes", result_path="Attributes")
+_SUBSCRIPTION_SETTINGS: Final = (
+    "DeliveryPolicy",
+    "FilterPolicy",
+    "FilterPolicyScope",
+    "RawMessageDelivery",
+    "RedrivePolicy",
+    "SubscriptionRoleArn",
+)
+
+
+def _describe_subscription(subscription: Child, read: ChildRead) -> Child:
+    """Read the delivery settings. A pending subscription has no ARN, and another account's may be denied."""
+    if subscription["SubscriptionArn"] in PENDING or subscription.get("Owner") != read.account:
+        return {}
+    attributes = read.fetch(_GET_SUBSCRIPTION, SubscriptionArn=subscription["SubscriptionArn"])
+    return {name: attributes[name] for name in _SUBSCRIPTION_SETTINGS if name in attributes}
+
+
 def _is_inline_subscription(subscription: Child, read: ChildRead) -> bool:
     return _format_endpoint(subscription) in map(
         _format_endpoint, list_or_empty(read.properties.get("Subscription"))
@@ -233,7 +252,8 @@ _TOPIC_CHILDREN = (
     # No account listing: ListSubscriptions omits the subscriptions that other accounts own.
     ChildCollection(
         name="Subscriptions",
-        calls=(_LIST_SUBSCRIPTIONS,),
+        calls=(_LIST_SUBSCRIPTIONS, _GET_SUBSCRIPTION),
+        describe=_describe_subscription,
         list_children=_list_subscriptions,
         identity=lambda subscription: subscription["SubscriptionArn"].rpartition(":")[2],
         declared_by=(

@@ -1,0 +1,47 @@
+"""The API calls that a stack makes with CDK's `AwsCustomResource`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from driftwarden.core.model import ForeignResource, ResourceState
+from driftwarden.resources.spec.converters import json_document
+from driftwarden.resources.spec.siblings import SiblingLookup
+
+SDK_CALL_TYPE: Final = "Custom::AWS"
+"""The construct's default type. Its `Create` and `Update` properties each hold one API call."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SdkCall:
+    """One call of the custom resource `record`. An empty `region` is that of the scanned stack."""
+
+    record: ResourceState
+    request: Mapping[str, Any]
+    region: str
+
+
+def get_lookup_type(record: ResourceState) -> str:
+    """Return the type to index a resource under. An `AwsCustomResource` can have any `Custom::` type."""
+    is_sdk_call = record.resource_type.startswith("Custom::") and any(_parse_calls(record))
+    return SDK_CALL_TYPE if is_sdk_call else record.resource_type
+
+
+def find_sdk_calls(stack: SiblingLookup, operation: str) -> Iterator[SdkCall]:
+    """Yield the calls of one API operation, such as `PutRolePolicy`."""
+    for record in stack.find_by_type(SDK_CALL_TYPE):
+        stack_region = record.stack.region if isinstance(record, ForeignResource) else ""
+        for call in _parse_calls(record):
+            if str(call["action"]).removesuffix("Command").lower() == operation.lower():
+                yield SdkCall(
+                    record=record, request=call["parameters"], region=call.get("region") or stack_region
+                )
+
+
+def _parse_calls(record: ResourceState) -> Iterator[Mapping[str, Any]]:
+    for event in ("Create", "Update"):
+        call = json_document(record.properties.get(event))
+        if isinstance(call, Mapping) and "action" in call and isinstance(call.get("parameters"), Mapping):
+            yield call
