@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -32,6 +31,7 @@ from driftwarden.remediation.approval.notification_fields import (
     build_resource_entry,
     build_result_entry,
     build_warning_entries,
+    count_by_kind,
     count_omitted,
     format_count,
     truncate_optional,
@@ -125,18 +125,13 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
         level = remaining[0].severity
         summary += f", {len(remaining):,} still drifted"
     if nested := verification.nested_stacks if verification else []:
-        level = "warning" if level == "info" and not remaining else level
+        level = level if remaining or outcome.ending is not RunStatus.REVERTED else "warning"
         summary += f", {len(nested):,} nested stack(s) not reverted"
     return _build_largest_fitting(
         lambda limit: _build_stack_notification(
             _build_outcome_payload(outcome, links, limit), render_outcome_text, level, summary
         ),
-        max(
-            len(outcome.results),
-            len(verification.resources) if verification else 0,
-            len(remaining),
-            len(nested),
-        ),
+        max(map(len, (outcome.results, verification.resources if verification else (), remaining, nested))),
     )
 
 
@@ -293,9 +288,9 @@ def _build_request_payload(
             refused=len(content.refused),
         ),
         "hidden": {
-            **_count_by_kind("resources", (entry.type for entry in ordered[limit:])),
-            **_count_by_kind("removals", (entry.type for entry in content.removals[limit:])),
-            **_count_by_kind("refused", (entry.kind.value for entry in content.refused[limit:])),
+            **count_by_kind("resources", (entry.type for entry in ordered[limit:])),
+            **count_by_kind("removals", (entry.type for entry in content.removals[limit:])),
+            **count_by_kind("refused", (entry.kind.value for entry in content.refused[limit:])),
             **({"warnings": len(warnings) - warning_limit} if len(warnings) > warning_limit else {}),
         },
         "decide": {
@@ -325,15 +320,6 @@ def _build_decision_commands(plan: PlanDocument, deployment: str) -> dict[str, s
 
 def _count_affected_resources(content: PlanContent) -> int:
     return len(get_revertible_paths(content).keys() | get_removable_paths(content).keys())
-
-
-def _count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
-    counts = Counter(kinds)
-    return (
-        {name: {shorten(kind, MAX_NAME_LENGTH): number for kind, number in counts.most_common()}}
-        if counts
-        else {}
-    )
 
 
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:

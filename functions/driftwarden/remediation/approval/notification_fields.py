@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import summarize_change
@@ -136,6 +137,16 @@ def _build_overflow_field(number: int) -> dict[str, int]:
 def truncate_optional(text: str | None) -> str | None:
     """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
     return None if text is None else shorten(text, MAX_NAME_LENGTH)
+
+
+def count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
+    """Return the number of each kind under `name`, most common first, or {} if there are none."""
+    counts = Counter(kinds)
+    return (
+        {name: {shorten(kind, MAX_NAME_LENGTH): number for kind, number in counts.most_common()}}
+        if counts
+        else {}
+    )
 
 
 def count_omitted(limit: int, **totals: int) -> dict[str, int]:
