@@ -77,7 +77,7 @@ def plan_child_removal(addition: Addition, redacted: Change) -> PlannedRemoval:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChildRemover:
-    """Removes children of the parent that `read` lists."""
+    """Removes added policies and child resources from one parent resource."""
 
     read: ChildReadContext
     get_clients: RemovalClientFactory

@@ -176,7 +176,11 @@ def _mask_list(
 def index_by_identity(
     elements: tuple[tuple[Any, SecretMask | None], ...],
 ) -> tuple[str, dict[str, SecretMask | None]] | None:
-    """Return a non-secret field that identifies every element and the masks by its value, or None."""
+    """Index the masks of list elements by an identifying field, such as `Name`.
+
+    Returns:
+        `(field name, masks by field value)`, or None if the elements share no such non-secret field.
+    """
     for name in _IDENTITY_FIELDS:
         if all(
             isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements

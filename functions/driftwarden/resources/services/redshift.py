@@ -22,7 +22,8 @@ CLUSTER = ResourceType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ClusterType": Prop(
-            unreadable_reason="derived from the number of nodes", evidence="Cluster reference: no such field"
+            unreadable_reason="derived from the number of nodes",
+            evidence="Cluster reference: the response has no such field",
         ),
         "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
         "ResourceAction": Prop(
@@ -30,7 +31,7 @@ CLUSTER = ResourceType(
         ),
         "RevisionTarget": Prop(
             unreadable_reason="a deploy-time option that AWS does not store",
-            evidence="Cluster reference: no such field",
+            evidence="Cluster reference: the response has no such field",
         ),
         "RotateEncryptionKey": Prop(
             unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE

@@ -42,7 +42,11 @@ class PrefetchCache:
         return response
 
     def get_direct(self, request: object) -> tuple[Any, ...]:
-        """Return `(response,)` for a request already sent; `()` on a miss or before invalidation."""
+        """Look up a response that AWS returned directly, so that a second read need not request it again.
+
+        Returns:
+            `(response,)`, or `()` if the request was not sent or `invalidate` has not been called yet.
+        """
         if self.is_valid:
             return ()
         return next(
