@@ -128,12 +128,7 @@ def test_sends_only_tag_difference(network: Network, resource_type: str) -> None
 
 
 @pytest.mark.parametrize("resource_type", FACTORIES)
-def test_removes_undeclared_tags(
-    network: Network, resource_type: str, request: pytest.FixtureRequest
-) -> None:
-    if resource_type == "AWS::EC2::SecurityGroup":
-        reason = "the capture omits empty Tags, so the planner refuses to revert to a declared empty list"
-        request.applymarker(pytest.mark.xfail(reason=reason, raises=AssertionError, strict=True))
+def test_removes_undeclared_tags(network: Network, resource_type: str) -> None:
     created = FACTORIES[resource_type](network)
     network.sandbox.record("Made", resource_type, created, {"Tags": []})
     calls = network.sandbox.assert_round_trip(

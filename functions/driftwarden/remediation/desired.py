@@ -166,7 +166,9 @@ class _BaselineMerger:
     def load_baseline_value(self, key: str, baseline: ResolvedBaseline) -> Any:
         """Return a property's baseline value, falling back to the template if it was not captured."""
         captured = key in baseline.values
-        self._observed = self._record.observed is not None and captured
+        # Tags have no defaults, so the template describes them as completely as a capture does.
+        is_complete = captured or self.differ.root.get_child(key).is_resource_tags
+        self._observed = self._record.observed is not None and is_complete
         if captured or key not in self._record.properties:
             return baseline.values.get(key, ABSENT)
         return mark_unknown_values(self._record.properties[key])
