@@ -15,7 +15,7 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
     """Return whether one value is a KMS key and the other may be its alias.
 
     An alias declared in the stack must target that key. Other aliases cannot be resolved without an API call,
-    so they match any key in the same account and region.
+    so they match any key in the same account and region. Captures and snapshots detect a later change of key.
     """
     for alias_text, key_text in ((state, aws), (aws, state)):
         alias = ALIAS.fullmatch(alias_text)
@@ -28,6 +28,15 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
             return False  # An AWS managed alias never targets a customer managed key.
         return _is_local_key(key_text, context)
     return False
+
+
+def is_resolved_alias(declared: object, aws: object) -> bool:
+    """Return whether AWS returns a key where the template names an alias."""
+    return bool(
+        isinstance(declared, str)
+        and ALIAS.fullmatch(declared)
+        and KEY_ID.fullmatch(_extract_key_id(str(aws)))
+    )
 
 
 def _find_alias_target(alias: str, context: ComparisonContext) -> str | None:

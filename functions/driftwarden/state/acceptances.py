@@ -18,14 +18,20 @@ from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import StoredModel
+from driftwarden.core.keyed_lists import index_entries, list_changed_keys
 from driftwarden.core.model import ABSENT, Acceptance, AcceptanceTarget, Path, ResourceState, StackState
-from driftwarden.core.property_paths import is_within
+from driftwarden.core.property_paths import get_value, is_within
 from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.state.bucket import StateBucket
 
 
 class AcceptanceEntry(StoredModel):
-    """A stored `Acceptance`. It applies while `declaration_digest` matches the state."""
+    """A stored `Acceptance`. It applies while `declaration_digest` matches the state.
+
+    A finding covers a whole tag list. `tag_digests` has the declaration digest of each accepted tag by key,
+    so that deploying another tag does not end its acceptance.
+    """
 
     path: tuple[str | int, ...] = Field(min_length=1)
     value: Any = None
@@ -33,10 +39,14 @@ class AcceptanceEntry(StoredModel):
     accepted_by: str
     accepted_at: AwareDatetime
     declaration_digest: str
+    tag_digests: dict[str, str] = Field(default={})
 
     @classmethod
     def from_acceptance(cls, acceptance: Acceptance, record: ResourceState) -> Self:
         """Create an entry that stays valid until the resource or its declared value changes."""
+        path = acceptance.path
+        is_tags = acceptance.target == "state" and is_tag_property(str(path[-1]))
+        tags = list_changed_keys(get_value(record.properties, path), acceptance.value) if is_tags else ()
         return cls.model_validate(
             {
                 "path": acceptance.path,
@@ -44,7 +54,8 @@ class AcceptanceEntry(StoredModel):
                 "target": acceptance.target,
                 "accepted_by": acceptance.accepted_by,
                 "accepted_at": acceptance.accepted_at,
-                "declaration_digest": _hash_declaration(record, acceptance.path),
+                "declaration_digest": _hash_declaration(record, path),
+                "tag_digests": {key: _hash_tag(record, path, key) for key in tags},
             }
         )
 
@@ -58,6 +69,27 @@ class AcceptanceEntry(StoredModel):
             accepted_at=format_timestamp(self.accepted_at),
         )
 
+    def find_current(self, record: ResourceState) -> Acceptance | None:
+        """Return what remains accepted under the resource's current template, or None."""
+        acceptance = self.to_acceptance()
+        if self.declaration_digest == _hash_declaration(record, self.path):
+            return acceptance
+        declared, captured = get_value(record.properties, self.path), get_value(record.baseline, self.path)
+        # A deploy that overwrites all tags ends the acceptance too.
+        kept = [
+            key
+            for key in list_changed_keys(declared, captured)
+            if self.tag_digests.get(key) == _hash_tag(record, self.path, key)
+        ]
+        if (
+            not kept
+            or len({type(side) for side in (declared, captured, acceptance.value) if side is not ABSENT}) > 1
+        ):
+            return None
+        tags = {key: tag for key, tag in index_entries(declared).items() if key not in kept}
+        tags |= {key: tag for key, tag in index_entries(self.value).items() if key in kept}
+        return replace(acceptance, value=tags if isinstance(captured, Mapping) else list(tags.values()))
+
 
 class AcceptanceDocument(StoredModel):
     """A stack's acceptances by logical id, oldest first."""
@@ -67,11 +99,8 @@ class AcceptanceDocument(StoredModel):
 
     def list_current(self, record: ResourceState) -> tuple[Acceptance, ...]:
         """Return the acceptances that no template change or replacement has ended."""
-        return tuple(
-            entry.to_acceptance()
-            for entry in self.resources.get(record.logical_id, ())
-            if entry.declaration_digest == _hash_declaration(record, entry.path)
-        )
+        entries = self.resources.get(record.logical_id, ())
+        return tuple(filter(None, (entry.find_current(record) for entry in entries)))
 
 
 def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> StackState:
@@ -138,5 +167,13 @@ def _hash_declaration(record: ResourceState, path: Path) -> str:
     spec = get_declaration(record.resource_type)
     sources = spec.derived_from.get(str(path[0]), ()) if spec and declared is None else ()
     inputs = {name: record.properties[name] for name in sources if name in record.properties}
-    content = [record.resource_type, record.physical_id, path[0] in record.properties, declared, inputs]
+    return _hash([record.resource_type, record.physical_id, path[0] in record.properties, declared, inputs])
+
+
+def _hash_tag(record: ResourceState, path: Path, key: str) -> str:
+    declared = index_entries(get_value(record.properties, path)).get(key)
+    return _hash([record.resource_type, record.physical_id, declared])
+
+
+def _hash(content: Any) -> str:
     return hashlib.sha256(json.dumps(content, sort_keys=True).encode()).hexdigest()[:16]

@@ -13,6 +13,7 @@ from typing import Any, Final
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule
+from driftwarden.core.keyed_lists import index_entries, list_changed_keys
 from driftwarden.core.model import (
     ABSENT,
     NO_OTHER_STACKS,
@@ -21,7 +22,7 @@ from driftwarden.core.model import (
     OtherStacks,
     ResourceState,
 )
-from driftwarden.reports.document import ScanReport
+from driftwarden.reports.document import ChangeEntry, ScanReport
 from driftwarden.reports.history.model import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
@@ -65,6 +66,7 @@ class ScanEvidence:
         self._causes: dict[str, NotComparedCause] = {}
         self._ignored: dict[str, list[str]] = defaultdict(list)
         self._unproven: dict[str, list[str]] = defaultdict(list)
+        self._changes: dict[tuple[str, str], ChangeEntry] = {}
         if (report := document.report) is None:
             return
         self._causes = {entry.logical_id: entry.cause for entry in report.not_compared}
@@ -74,6 +76,7 @@ class ScanEvidence:
         for group in (report.drifted, report.appeared):
             for changed in group:
                 self._unproven[changed.logical_id] += [change.path for change in changed.changes]
+                self._changes |= {(changed.logical_id, change.path): change for change in changed.changes}
         for masked in report.masked:
             self._unproven[masked.logical_id] += masked.paths
         for partly in report.partly_compared:
@@ -114,9 +117,12 @@ class ScanEvidence:
             return None
         declared = _get_declared(record, path)
         can_be_attached = bool(path) and (declared is ABSENT or isinstance(declared, list))
+        entries, change = self._digest_entries(logical_id, path), self._changes.get((logical_id, path))
+        keys = _list_differing_keys(change) if change else []
         return Expectation(
             resource=self._digest(record.physical_id),
             declared=self._digest(declared),
+            entries={key: entries.get(key, "") for key in map(self._digest, keys)},
             attachments=self._digest(self._find_attachments(record, path) if can_be_attached else ABSENT),
             captured=self._digest(_get_value(record.observed, path)),
             accepted=self._digest(repr(found) if (found := _find_acceptances(record, path)) else ABSENT),
@@ -173,8 +179,16 @@ class ScanEvidence:
         has_snapshot = not self.document.snapshot_reset and before.snapshot in ("", now.snapshot)
         if needs_snapshot and not has_snapshot and now.declared == before.declared:
             return FindingState.UNKNOWN
-        is_declared = now.declared != before.declared or now.attachments not in ("", before.attachments)
+        is_declared = now.declared != before.declared
+        if before.entries and (entries := self._digest_entries(finding.logical_id, finding.path)):
+            is_declared = any(entries.get(key, "") != digest for key, digest in before.entries.items())
+        is_declared = is_declared or now.attachments not in ("", before.attachments)
         return FindingState.DECLARED if is_declared else FindingState.RESOLVED
+
+    def _digest_entries(self, logical_id: str, path: str) -> dict[str, str]:
+        record = self.inputs.records.get(logical_id)
+        entries = index_entries(_get_value(record.properties, path)) if record else {}
+        return {self._digest(key): self._digest(entry) for key, entry in entries.items()}
 
     def _find_attachments(self, record: ResourceState, path: str) -> Any:
         """Return the properties of the resources in any stack that attach to `record`, or ABSENT."""
@@ -203,6 +217,13 @@ class ScanEvidence:
             return ""
         text = json.dumps(self.inputs.redactor.redact(value), sort_keys=True, default=repr)
         return hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_LENGTH]
+
+
+def _list_differing_keys(change: ChangeEntry) -> list[str]:
+    """Return the keys of the differing entries, or [] unless the change is to a keyed list."""
+    sides = change.state_value, change.aws_value
+    is_keyed = all(isinstance(side, list) and index_entries(side) for side in sides if side)
+    return list_changed_keys(*sides) if is_keyed else []
 
 
 def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:

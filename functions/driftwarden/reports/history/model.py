@@ -59,6 +59,7 @@ class Expectation(LenientModel):
     Attributes:
         resource: The physical id.
         declared: The template's value at the finding's path.
+        entries: For a keyed list such as tags, the template's value of each differing entry, by its key.
         attachments: The resources in the stack that attach rules, policies or children to this one.
         captured: The value that cdkd captured at the path.
         accepted: The acceptances for the path.
@@ -67,6 +68,7 @@ class Expectation(LenientModel):
 
     resource: _Digest = ""
     declared: _Digest = ""
+    entries: dict[_Digest, _Digest] = Field(default={})
     attachments: _Digest = ""
     captured: _Digest = ""
     accepted: _Digest = ""

@@ -13,12 +13,15 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.kms import is_resolved_alias
+from driftwarden.compare.rules import get_root_context, get_type_rules
+from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.snapshots.parts import iter_parts
 from driftwarden.scan.snapshots.unrecorded import find_unrecorded_values
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases
@@ -30,15 +33,16 @@ def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSna
     record = encoder.record
     sources = {name for names in _get_derivations(record).values() for name in names}
     # A digest of a password could be guessed offline. Sources, such as code, must show every change.
-    declarations = {
-        name: _hash(
-            value
-            if name in sources
-            else mask_credentials(value, (name,), record.resource_type, lambda _: MASK)
-        )
+    template = {
+        name: value
+        if name in sources
+        else mask_credentials(value, (name,), record.resource_type, lambda _: MASK)
         for name, value in record.properties.items()
     }
-    create_only = get_type_rules(record.resource_type).create_only
+    declarations = {name: _hash(value) for name, value in template.items()}
+    root = get_root_context(record.resource_type)
+    parts = (part for name, value in template.items() for part in iter_parts(root.get_child(name), value))
+    create_only = root.rules.create_only
     immutable = {name: digest for name, digest in declarations.items() if (name,) in create_only}
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
     captured = {n: value for n, value in record.baseline.items() if n in declarations or n not in aliases}
@@ -50,6 +54,7 @@ def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSna
         state_etag=state_etag,
         identity=_hash([record.resource_type, record.physical_id, immutable]),
         declarations=declarations,
+        parts={_hash(path): _hash(content) for path, content in parts},
         observed=None if record.observed is None else encoder.encode(undeclared, restorable=True),
     )
 
@@ -88,6 +93,8 @@ class DeploymentChange:
         derived = {name for name, sources in _get_derivations(record).items() if redeclared & set(sources)}
         aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
         self._reset = redeclared | derived | aliases
+        self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}
+        self._partly_reset = {name for name in redeclared - derived if _hash([name]) in new.parts}
         spec = get_declaration(record.resource_type)
         # The deploy wrote these values, so they end even a finding that is open.
         self._rewritten = (old.declarations.keys() - new.declarations.keys()) | (
@@ -107,7 +114,9 @@ class DeploymentChange:
             observed = replace_value(observed, path, value)
         current = set(map(identify_acceptance, self._record.acceptances))
         applied = self._old.acceptances
-        ended = [key for key, name in applied.items() if key not in current and name in self._reset]
+        # An acceptance of tags gets a new id when it is carried over to a changed template.
+        ending = self._reset - {item.path[0] for item in self._record.acceptances if len(item.path) == 1}
+        ended = [key for key, name in applied.items() if key not in current and name in ending]
         deployment = self._new.model_copy(
             update={
                 "observed": observed,
@@ -134,14 +143,40 @@ class DeploymentChange:
             return False
         return path[0] in self._rewritten or self._is_declared(path) or not self._is_open(path)
 
+    def _is_part_unchanged(self, path: Path) -> bool:
+        prefixes = (_hash(path[: depth + 1]) for depth in range(len(path)))
+        return path[0] in self._partly_reset and self._changed_parts.isdisjoint(prefixes)
+
+    def _keep_unchanged_parts(self, path: Path, earlier: Any) -> Any:
+        """Return the captured value at a reset path, with `earlier` where the declaration did not change.
+
+        Removals are trusted, because a deploy can overwrite the whole property.
+        """
+        captured = get_value(self._new.observed, path)
+        if captured is ABSENT or not self._is_part_unchanged(path):
+            return captured
+        if _hash(path) not in self._new.parts:
+            return earlier
+        before, after = index_entries(earlier), index_entries(captured)
+        if not (isinstance(captured, list) and after):
+            return captured
+        return [
+            before.get(key, item) if self._is_part_unchanged((*path, key)) else item
+            for key, item in after.items()
+        ]
+
     def _find_absorbed(self, context: ComparisonContext, contradicted: Sequence[Path]) -> dict[Path, Any]:
         """Return the earlier value at each path where the new capture absorbed an edit."""
         capture = self._record.baseline
         hashed, plain, earlier = {}, {}, capture
         for path in self._list_candidates():
-            if self._is_reset(path) or overlaps(path, contradicted):
+            if overlaps(path, contradicted):
                 continue
             value = self._get_earlier_value(path)
+            if self._is_reset(path):
+                value = self._keep_unchanged_parts(path, value)
+                if value == get_value(self._new.observed, path):
+                    continue
             if not is_hashed(value):
                 plain[path], earlier = value, replace_value(earlier, path, value)
             elif self._has_hashed_value_changed(path, value):
@@ -207,8 +242,14 @@ def _drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]
         template = declared.get(name)
         if isinstance(value, Mapping) and isinstance(template, Mapping):
             remaining[name] = _drop_declared(value, template)
-        elif name.lower() not in declared_names or (
-            isinstance(template, list) and value != template and any(isinstance(i, Mapping) for i in template)
+        elif (
+            name.lower() not in declared_names
+            or is_resolved_alias(template, value)
+            or (
+                isinstance(template, list)
+                and value != template
+                and any(isinstance(i, Mapping) for i in template)
+            )
         ):
             remaining[name] = value
     return remaining

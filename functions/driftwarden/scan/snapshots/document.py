@@ -18,6 +18,7 @@ class DeploymentSnapshot(LenientModel):
     Attributes:
         identity: Digest of the physical id and the create-only properties. It changes on replacement.
         declarations: Digest of each declared top-level property.
+        parts: Digest of each of their parts (see `parts.py`), by the digest of its path.
         observed: The trusted undeclared values of cdkd's capture, or None if there was no capture.
         absorbed_paths: Where a later capture differs from `observed` although the template did not change.
         acceptances: Ids of the acceptances that were applied, with the name of their property.
@@ -27,6 +28,7 @@ class DeploymentSnapshot(LenientModel):
     state_etag: str
     identity: str
     declarations: dict[str, str]
+    parts: dict[str, str] = Field(default={})
     observed: dict[str, Any] | None
     absorbed_paths: tuple[StoredPath, ...] = ()
     acceptances: dict[str, str] = Field(default={})

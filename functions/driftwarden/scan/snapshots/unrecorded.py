@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.kms import is_resolved_alias
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import UNKNOWN, Properties, ResourceState
 from driftwarden.secrets.aliases import get_aliases
@@ -16,7 +17,7 @@ def find_unrecorded_values(record: ResourceState, live: Properties) -> dict[str,
 
     Maps are filtered recursively; a list counts as one value. The result excludes aliases of recorded
     properties, and values managed by AWS, auto scaling or other resources (such as registered targets and
-    topic subscriptions).
+    topic subscriptions). A recorded KMS alias does not record its key.
     """
     recorded = [record.properties, *([] if record.observed is None else [record.observed])]
     aliases = {
@@ -38,7 +39,7 @@ def _subtract_recorded(
             side[key] for side in recorded for key in (name, parent.get_schema_name(name)) if key in side
         ]
         if not isinstance(value, Mapping):
-            if not sides:
+            if all(is_resolved_alias(side, value) for side in sides):
                 remaining[name] = value
         elif all(isinstance(side, Mapping) for side in sides):
             inner = _subtract_recorded(context, value, sides)
