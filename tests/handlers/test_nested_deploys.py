@@ -106,3 +106,19 @@ def test_outside_alias_matches_only_the_key_that_was_first_seen(deploy: Deploy, 
     assert not run("alias/audit", "a")
     assert run("alias/audit", "b") == {"App.KMSKeyId": (KEY("a"), KEY("b"))}
     assert not run("alias/new", "c")
+
+
+def test_declared_property_removed_between_scans_stays_open_until_restored(
+    shop: ShopStack, deploy: Deploy, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    template = {"SSESpecification": {"SSEEnabled": True}}
+    live = {"SSESpecification": {"SSEEnabled": True, "SSEType": "KMS", "KMSMasterKeyId": KEY("a")}}
+    assert not deploy("DynamoDB::Table", template, live)
+    for value in "12":
+        assert deploy("DynamoDB::Table", template | tags(a=value), tags(a=value)).keys() == {
+            "App.SSESpecification"
+        }
+    monkeypatch.setattr("driftwarden.scan.resource.run_read", lambda _: LiveResource(live | tags(a="2")))
+    assert not get_changes(shop.scan())
+    assert not deploy("DynamoDB::Table", template, live)
+    assert not deploy("DynamoDB::Table", {}, {})

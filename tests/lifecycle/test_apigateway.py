@@ -10,6 +10,7 @@ import pytest
 from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/gateway-logs"
@@ -143,6 +144,31 @@ def test_restores_missing_method_settings() -> None:
         build_replace_op("/*/*/throttling/burstLimit", "5"),
         build_replace_op("/a~1b/GET/metrics/enabled", "false"),
     ]
+
+
+@pytest.mark.parametrize(
+    ("key", "undo"),
+    [
+        ("*/*", build_replace_op("/*/*/logging/dataTrace", "false")),
+        ("~1pets/GET", {"op": "remove", "path": "/~1pets/GET"}),
+    ],
+)
+def test_setting_added_to_declared_method_settings_is_reported_and_undone(
+    stage: Api, monkeypatch: pytest.MonkeyPatch, key: str, undo: dict[str, str]
+) -> None:
+    original = stage.gateway.get_stage(restApiId=stage.id, stageName="live")
+    settings = original["methodSettings"]
+    edited = original | {"methodSettings": settings | {key: settings["*/*"] | {"dataTraceEnabled": True}}}
+    sent: list[Any] = []
+    stubs: dict[str, Any] = {
+        "GetStage": lambda _: original if sent else edited,
+        "UpdateStage": lambda request: sent.extend(request["patchOperations"]),
+    }
+    stub_operations(stage.sandbox, monkeypatch, stubs)
+    (finding,) = stage.sandbox.scan().findings
+    assert [change.path for change in finding.changes] == [("MethodOverrides", undo["path"][1:])]
+    assert [result.reason for result in stage.sandbox.revert(stage.sandbox.plan())] == [""]
+    assert sent == [undo]
 
 
 def test_zero_throttling_limit_is_sent() -> None:

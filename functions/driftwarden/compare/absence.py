@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import ValueComparator, is_disabled, is_empty
-from driftwarden.core.model import UNKNOWN, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 
 def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool:
@@ -23,7 +24,7 @@ def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, stat
     """The recorded value is equivalent to an unset property."""
     if is_unset(values, prop, state) or (isinstance(state, SecretText) and prop.never_read_back):
         return True
-    if not values.observed and _is_omitted_by_aws(prop, state):
+    if not values.observed and (_is_omitted_by_aws(prop, state) or _is_reset_value(prop, state)):
         return True
     if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
         return _has_only_defaults(values, prop, state)
@@ -39,6 +40,13 @@ def _is_omitted_by_aws(prop: PropertyContext, state: Any) -> bool:
         return False
     disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
     return disabled and not prop.shape.default and prop.get_initial_value({}) is not True
+
+
+@trace_rule
+def _is_reset_value(prop: PropertyContext, state: Any) -> bool:
+    """The template spells out the default, or the value that clears the setting, and AWS omits it."""
+    known = (values.get(prop.pattern, ABSENT) for values in (prop.rules.defaults, prop.rules.reset_values))
+    return any(value is not ABSENT and stringify_scalar(value) == stringify_scalar(state) for value in known)
 
 
 @trace_rule

@@ -309,7 +309,7 @@ class ResourceDiffer:
         seen = set()
         state, aws = flatten_api_fields(prop, state), flatten_api_fields(prop, aws)
         state = self._replace_deprecated_fields(prop, state, aws)
-        disabled = not prop.free and are_both_disabled(state, aws)
+        disabled = not prop.free and are_both_disabled(prop, state, aws)
         if disabled and not self.observed:
             state = {key: value for key, value in state.items() if key in aws}
         for key, value in state.items():
@@ -351,7 +351,9 @@ class ResourceDiffer:
     def _is_normalized_by_service(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
         """The live value is the service's normalized form of the declared value."""
         if (convert := prop.rules.normalizers.get(prop.pattern)) is not None:
-            return aws is not ABSENT and bool(convert(parent) == (aws.strip() if type(aws) is str else aws))
+            if aws is ABSENT:
+                return not self.observed and prop.is_default(convert(parent))
+            return bool(convert(parent) == (aws.strip() if type(aws) is str else aws))
         expressions = prop.rules.transforms.get(prop.pattern)
         # An observed value has already been transformed.
         if self.observed or (isinstance(aws, bool) and isinstance(parent.get(prop.name), bool)):

@@ -28,7 +28,8 @@ def selects_other_variant(state: Mapping[str, Any], aws: Mapping[str, Any]) -> b
     return is_union and state.keys() != aws.keys() and {} in both
 
 
-def are_both_disabled(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
+def are_both_disabled(prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
     """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
     is_flat = not any(isinstance(value, Mapping | list) for value in state.values())
-    return is_flat and has_enabled_false(state) and has_enabled_false(aws)
+    own_flag = prop.name.removesuffix("Specification") + "Enabled"
+    return is_flat and all(has_enabled_false(side) or side.get(own_flag) is False for side in (state, aws))

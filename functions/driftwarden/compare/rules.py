@@ -37,6 +37,7 @@ class TypeRules:
     successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
     service_written: frozenset[SchemaPath]
     never_defaulted: frozenset[SchemaPath]
+    reset_values: Mapping[SchemaPath, Any]
     service_defaults: Mapping[SchemaPath, Any]
     unconfigured_values: Mapping[SchemaPath, tuple[Any, ...]]
     normalizers: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
@@ -107,6 +108,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         unconfigured_values={
             path: prop.unconfigured_values for path, prop in declarations.items() if prop.empty is not ABSENT
         },
+        reset_values={path: prop.reset_value for path, prop in declarations.items()},
         service_defaults={
             path: prop.initial_value
             for path, prop in declarations.items()

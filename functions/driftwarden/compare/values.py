@@ -134,6 +134,13 @@ def _is_masked(prop: PropertyContext, aws: str) -> bool:
 
 
 @trace_rule
+def _is_omitted_default(prop: PropertyContext, state: Any, aws: Any) -> bool:
+    """The template declares the default, which AWS returns as an unset value."""
+    is_placeholder = aws in ("", []) and aws in prop.rules.unconfigured_values.get(prop.pattern, ())
+    return is_placeholder and prop.is_default(state)
+
+
+@trace_rule
 def _is_same_when_stored(prop: PropertyContext, state: str, aws: str) -> bool:
     """The service normalizes both values to the same stored form."""
     kind = prop.value_kind
@@ -182,7 +189,9 @@ class ValueComparator:
         """Return whether two scalars or tag sets are equivalent. Does not recurse into other containers."""
         if isinstance(state, SecretText):
             return self._is_same_secret(prop, "".join(state), aws)
-        if self._are_same_tags(prop, state, aws):
+        if self._are_same_tags(prop, state, aws) or (
+            not self.observed and _is_omitted_default(prop, state, aws)
+        ):
             return True
         if prop.literal or isinstance(state, Mapping | list) or isinstance(aws, Mapping | list):
             return False

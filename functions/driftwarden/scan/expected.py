@@ -116,7 +116,9 @@ class ExpectedStateBuilder:
         template = align_template(record, record.properties, observed)
         for path in paths:
             observed = replace_value(observed, path, get_value(template, path))
-        return self._expect(replace(record, observed=observed, template_paths=tuple(paths)))
+        return self._expect(
+            replace(record, observed=observed, template_paths=(*record.template_paths, *paths))
+        )
 
     def _expect(self, record: ResourceState) -> ExpectedState:
         return ExpectedState(record=record, baseline=self.resolve(record))

@@ -60,6 +60,16 @@ def build_encryption(blocked: str) -> dict[str, Any]:
     return {"ServerSideEncryptionConfiguration": [rule]}
 
 
+def build_table(*columns: str, location: str = "s3://lake", **parameters: str) -> dict[str, Any]:
+    storage = {"Columns": [{"Name": name} for name in columns], "Location": location}
+    return {"StorageDescriptor": storage, "Parameters": parameters}
+
+
+def build_members(**roles: str) -> list[Any]:
+    return [{"ReplicationGroupId": name, "Role": role} for name, role in roles.items()]
+
+
+CRAWLED = {"UPDATED_BY_CRAWLER": "other", "typeOfData": "file"}
 ADVANCED = {"AlternateTargetGroupArn": GROUP("green"), "ProductionListenerRule": "app"}
 ECS = {
     "ECS::Service": {"LoadBalancers": [{"TargetGroupArn": GROUP("blue"), "AdvancedConfiguration": ADVANCED}]}
@@ -222,10 +232,133 @@ CASES = {
         PLATFORM("4.3.0", "3.12"),
         {"OptionSettings": [{"OptionName": "ManagedActionsEnabled", "Value": "true"}]},
     ),
+    "forced Kubernetes upgrade": Case("EKS::Cluster", "Version", "1.24", "1.25", "1.99"),
+    "extended support release": Case(
+        DB, "EngineVersion", "11.22", "11.22-rds.20240418", "12.22-rds.20250220", {"Engine": "postgres"}
+    ),
+    "crawler": Case(
+        "Glue::Table",
+        "TableInput",
+        build_table("a"),
+        build_table("b", **CRAWLED),
+        build_table("b", location="s3://x", **CRAWLED),
+        siblings={"Glue::Crawler": {}},
+    ),
+    "crawler that only adds columns": Case(
+        "Glue::Table",
+        "TableInput",
+        build_table("a"),
+        build_table("a", "b", **CRAWLED),
+        build_table("b", **CRAWLED),
+        siblings={
+            "Glue::Crawler": {
+                "Configuration": '{"CrawlerOutput":{"Tables":{"AddOrUpdateBehavior":"MergeNewColumns"}}}'
+            }
+        },
+    ),
+    "crawler that only logs": Case(
+        "Glue::Table",
+        "TableInput",
+        build_table("a"),
+        build_table("a", **CRAWLED),
+        build_table("a", "b", **CRAWLED),
+        siblings={"Glue::Crawler": {"SchemaChangePolicy": {"UpdateBehavior": "LOG"}}},
+    ),
+    "scheduled resize": Case(
+        "Redshift::Cluster",
+        "NumberOfNodes",
+        2,
+        4,
+        3,
+        siblings={
+            "Redshift::ScheduledAction": {
+                "TargetAction": {"ResizeCluster": {"ClusterIdentifier": "app", "NumberOfNodes": 4}}
+            }
+        },
+    ),
+    "managed scaling of a fleet": Case(
+        "EMR::InstanceFleetConfig",
+        "TargetSpotCapacity",
+        1,
+        4,
+        10,
+        {"ClusterId": "other"},
+        {"EMR::Cluster": {"ManagedScalingPolicy": {"ComputeLimits": {"MaximumCapacityUnits": 9}}}},
+    ),
+    "suspended scaling": Case(
+        "ECS::Service",
+        "DesiredCount",
+        1,
+        2,
+        3,
+        {"Cluster": "c"},
+        {
+            "ApplicationAutoScaling::ScalableTarget": {
+                "ScalableDimension": "ecs:service:DesiredCount",
+                "ResourceId": "service/c/app",
+                "MinCapacity": 2,
+                "MaxCapacity": 5,
+                "SuspendedState": {"DynamicScalingInSuspended": True, "DynamicScalingOutSuspended": True},
+            }
+        },
+    ),
+    "postponed schedule": Case(
+        "AutoScaling::ScheduledAction",
+        "StartTime",
+        "2024-01-01T00:00:00Z",
+        "2024-01-02T00:00:00Z",
+        "2999-01-01T00:00:00Z",
+        {"Recurrence": "0 0 * * *"},
+    ),
+    "malware scanning": Case(
+        "S3::Bucket",
+        "NotificationConfiguration",
+        {"EventBridgeConfiguration": {"EventBridgeEnabled": False}},
+        {"EventBridgeConfiguration": {"EventBridgeEnabled": True}},
+        siblings={
+            "GuardDuty::MalwareProtectionPlan": {"ProtectedResource": {"S3Bucket": {"BucketName": "app"}}}
+        },
+        declared=False,
+    ),
+    "SAML certificate": Case(
+        "Cognito::UserPoolIdentityProvider",
+        "ProviderDetails",
+        {"MetadataURL": "a"},
+        {"MetadataURL": "a", "ActiveEncryptionCertificate": "MII"},
+        {"MetadataURL": "b"},
+    ),
+    "node total": Case(
+        "ElastiCache::ReplicationGroup",
+        "NumCacheClusters",
+        4,
+        6,
+        5,
+        {"NumNodeGroups": 3, "ReplicasPerNodeGroup": 1},
+        declared=False,
+    ),
+    "global datastore member": Case(
+        "ElastiCache::ReplicationGroup",
+        "AutomaticFailoverEnabled",
+        before=False,
+        normal=True,
+        settings={"GlobalReplicationGroupId": "other"},
+        siblings={"ElastiCache::GlobalReplicationGroup": {"Members": build_members(app="PRIMARY")}},
+        declared=False,
+    ),
+    "global datastore failover": Case(
+        "ElastiCache::GlobalReplicationGroup",
+        "Members",
+        build_members(a="PRIMARY", b="SECONDARY"),
+        build_members(b="PRIMARY", a="SECONDARY"),
+        build_members(a="PRIMARY", c="SECONDARY"),
+    ),
+    "replication instance failover": Case(
+        "DMS::ReplicationInstance", "AvailabilityZone", "a", "b", None, {"MultiAZ": True}, declared=False
+    ),
     "zone failover": Case(DB, "AvailabilityZone", "a", "b", None, {"MultiAZ": True}, declared=False),
     "node failover": Case(
         "ElastiCache::ReplicationGroup",
-        "SnapshottingClusterId",
+        "PrimaryClusterId",
         "app-001",
         "app-002",
         "x-001",
@@ -333,3 +466,13 @@ def test_upgrade_is_reported_if_aws_or_a_member_says_that_upgrades_are_off() -> 
     assert "EngineVersion" in Deployed(DB, old).scan(old, new | off)[0]
     cluster = Deployed("RDS::DBCluster", old, {DB: {"DBClusterIdentifier": "app", **off}})
     assert cluster.scan(old, new)[0] == {"EngineVersion"}
+
+
+@pytest.mark.parametrize(("units", "reported"), [(500, set()), (501, {"WarmThroughput"})])
+def test_warm_throughput_grows_only_to_a_fixed_capacity(units: int, reported: set[str]) -> None:
+    table = {
+        "ProvisionedThroughput": {"ReadCapacityUnits": 500},
+        "WarmThroughput": {"ReadUnitsPerSecond": 100},
+    }
+    live = table | {"WarmThroughput": {"ReadUnitsPerSecond": units}}
+    assert Deployed("DynamoDB::Table", table).scan(table, live)[0] == reported

@@ -47,12 +47,21 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
                 record, str(resource)
             ):
                 index = str(resource).partition("/index/")[2]
-                for low, high in product(
-                    _list_bounds(target, "MinCapacity"), _list_bounds(target, "MaxCapacity")
-                ):
+                for low, high in _list_ranges(target):
                     yield (low, high, MatchByField("IndexName", index)) if index else (low, high)
 
     return find_ranges
+
+
+def _list_ranges(target: ResourceState) -> list[tuple[Any, Any]]:
+    """Return a target's ranges. While dynamic scaling is suspended, capacity can only move to a bound."""
+    lows, highs = _list_bounds(target, "MinCapacity"), _list_bounds(target, "MaxCapacity")
+    flags = (
+        get_path(target.properties, f"SuspendedState.DynamicScaling{way}Suspended") for way in ("In", "Out")
+    )
+    if all(str(flag).lower() == "true" for flag in flags):
+        return [(bound, bound) for bound in (*lows, *highs)]
+    return list(product(lows, highs))
 
 
 def match_resource_id(kind: str, name: str) -> Callable[[ResourceState, str], bool]:

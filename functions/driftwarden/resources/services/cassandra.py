@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.spec.sources import UNVERIFIED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 
@@ -25,7 +24,7 @@ TABLE = ResourceType(
         },
         "WarmThroughput": Prop(
             rewritten_reason="Keyspaces raises it as traffic grows",
-            evidence=UNVERIFIED,
+            evidence='Amazon Keyspaces Developer Guide, "Configure pre-warming for tables"',
         ),
     },
 )

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
-from driftwarden.resources.spec.sources import RECORDED, UNVERIFIED
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -176,8 +176,13 @@ DASHBOARD = ResourceType(
 EVENT_DATA_STORE = ResourceType(
     name="AWS::CloudTrail::EventDataStore",
     properties={
-        "AdvancedEventSelectors": Prop(initial_value=UNKNOWN, evidence=UNVERIFIED),
-        "TerminationProtectionEnabled": Prop(default=True, evidence=UNVERIFIED),
+        "AdvancedEventSelectors": Prop(
+            initial_value=[{"FieldSelectors": [{"Field": "eventCategory", "Equals": ["Management"]}]}],
+            evidence="CloudTrail User Guide: example responses of create-event-data-store",
+        ),
+        "TerminationProtectionEnabled": Prop(
+            default=True, evidence='CloudTrail User Guide, "Create an event data store"'
+        ),
     },
 )
 

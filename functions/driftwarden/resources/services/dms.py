@@ -24,6 +24,10 @@ REPLICATION_INSTANCE = ResourceType(
         "AllowMajorVersionUpgrade": Prop(
             unreadable_reason="it applies to one update and is not stored", evidence=NOT_IN_RESPONSE
         ),
+        "AvailabilityZone": Prop(
+            controlled_by=accept_if(lambda value: value.is_enabled("MultiAZ")),
+            evidence="ReplicationInstance reference: the standby is in another zone",
+        ),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
     },

@@ -7,16 +7,22 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.controllers import (
+    ControlledValue,
+    accept_if,
+    is_automatic_upgrade,
+)
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNVERIFIED
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty, refers_to
+from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
 
@@ -219,20 +225,77 @@ def _is_failover_node(value: ControlledValue) -> bool:
     return is_member and value.is_enabled("AutomaticFailoverEnabled")
 
 
+def _get_initial_failover(live: Properties) -> Any:
+    """Cluster mode and global datastores enable failover, and Valkey does so by default."""
+    is_implied = live.get("ClusterMode") == "enabled" or live.get("Engine") == "valkey"
+    return UNKNOWN if is_implied or live.get("GlobalReplicationGroupId") else False
+
+
+def _is_global_failover_setting(value: ControlledValue) -> bool:
+    """Match failover that a declared global datastore enables on its members."""
+    return (
+        value.declared is ABSENT
+        and value.actual is True
+        and value.expected is False
+        and any(
+            refers_to(get_path(member, "ReplicationGroupId"), value.record)
+            for datastore in value.all_stacks.find_by_type("AWS::ElastiCache::GlobalReplicationGroup")
+            for member in list_or_empty(datastore.properties.get("Members"))
+        )
+    )
+
+
+def _is_derived_node_count(value: ControlledValue) -> bool:
+    """Match the undeclared total of shards and replicas, which are compared themselves."""
+    shards, replicas = (value.live.get(name) for name in ("NumNodeGroups", "ReplicasPerNodeGroup"))
+    if value.declared is not ABSENT or not (isinstance(shards, int) and isinstance(replicas, int)):
+        return False
+    return bool(value.actual == shards * (replicas + 1))
+
+
+def _has_same_members(value: ControlledValue) -> bool:
+    """Match a failover, which changes only the roles of the members."""
+    old_roles, new_roles = (
+        sorted(str(get_path(member, "Role")) for member in list_or_empty(side))
+        for side in (value.expected, value.actual)
+    )
+    before, after = (
+        [{**member, "Role": ""} for member in list_or_empty(side)] for side in (value.expected, value.actual)
+    )
+    return old_roles == new_roles and all(any(old.items() <= new.items() for new in after) for old in before)
+
+
+GLOBAL_REPLICATION_GROUP = ResourceType(
+    name="AWS::ElastiCache::GlobalReplicationGroup",
+    properties={
+        "Members": Prop(
+            controlled_by=accept_if(_has_same_members), evidence="FailoverGlobalReplicationGroup reference"
+        )
+    },
+)
+
 REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::ReplicationGroup",
     restore="elasticache:CreateReplicationGroup, if a snapshot exists",
     properties={
+        "AutomaticFailoverEnabled": Prop(
+            initial_value=_get_initial_failover,
+            controlled_by=accept_if(_is_global_failover_setting),
+            evidence=BUG_REPORT,
+        ),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "NumCacheClusters": Prop(controlled_by=accept_if(_is_derived_node_count), evidence=BUG_REPORT),
         "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
-        "PrimaryClusterId": Prop(controlled_by=accept_if(_is_failover_node), evidence=UNVERIFIED),
+        "PrimaryClusterId": Prop(
+            controlled_by=accept_if(_is_failover_node),
+            evidence="CreateReplicationGroup reference: automatic failover promotes a replica",
+        ),
         "ReplicasPerNodeGroup": Prop(
             autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
         ),
-        "SnapshottingClusterId": Prop(controlled_by=accept_if(_is_failover_node), evidence=UNVERIFIED),
     },
 )
 
 
-TYPES = (CACHE_CLUSTER, REPLICATION_GROUP, SUBNET_GROUP, USER)
+TYPES = (CACHE_CLUSTER, GLOBAL_REPLICATION_GROUP, REPLICATION_GROUP, SUBNET_GROUP, USER)

@@ -83,6 +83,12 @@ def _omit_default_bus(name: str) -> Any:
     return ABSENT if name == _DEFAULT_BUS else name
 
 
+def _normalize_bus(rule: Mapping[str, Any]) -> Any:
+    """Return the bus of a rule, with the default bus by name instead of by ARN."""
+    bus = rule.get("EventBusName")
+    return _DEFAULT_BUS if str(bus).endswith(f":event-bus/{_DEFAULT_BUS}") else bus
+
+
 _ecs_parameters = Converter(
     read=lambda response: _ecs_names(_ecs_fields(response)),
     write=lambda value: to_request_value(_ecs_fields, _ecs_names.write(value)),
@@ -179,7 +185,9 @@ RULE = ResourceType(
     ),
     properties={
         "Description": Prop(empty="", write=_RULE, unset=ABSENT),
-        "EventBusName": Prop(_omit_default_bus, default="default", evidence="PutRule reference"),
+        "EventBusName": Prop(
+            _omit_default_bus, normalize=_normalize_bus, default="default", evidence="PutRule reference"
+        ),
         "EventPattern": Prop(json_document, write=_RULE),
         "Name": Prop(),
         "RoleArn": Prop(write=_RULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),

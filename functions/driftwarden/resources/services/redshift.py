@@ -3,9 +3,30 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import accept_if, get_setting
+from driftwarden.resources.spec.controllers import Controller, accept_if, get_setting
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import refers_to
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
+
+
+def _accept_scheduled_resize(name: str) -> Controller:
+    """Build a rule that accepts the values to which enabled scheduled actions resize the cluster."""
+    return accept_if(
+        lambda value: (
+            str(value.actual) != str(value.expected)
+            and any(
+                refers_to(
+                    get_path(action.properties, "TargetAction.ResizeCluster.ClusterIdentifier"), value.record
+                )
+                and str(get_path(action.properties, f"TargetAction.ResizeCluster.{name}"))
+                == str(value.actual)
+                and str(action.properties.get("Enable")).lower() != "false"
+                for action in value.all_stacks.find_by_type("AWS::Redshift::ScheduledAction")
+            )
+        )
+    )
+
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
@@ -24,6 +45,12 @@ CLUSTER = ResourceType(
         "ClusterType": Prop(
             unreadable_reason="derived from the number of nodes",
             evidence="Cluster reference: the response has no such field",
+        ),
+        "NodeType": Prop(
+            controlled_by=_accept_scheduled_resize("NodeType"), evidence="ScheduledActionType reference"
+        ),
+        "NumberOfNodes": Prop(
+            controlled_by=_accept_scheduled_resize("NumberOfNodes"), evidence="ScheduledActionType reference"
         ),
         "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
         "ResourceAction": Prop(

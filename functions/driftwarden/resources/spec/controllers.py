@@ -105,6 +105,8 @@ def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
     The major version is one number for PostgreSQL 10 and later, Oracle, Redis OSS and Valkey, and two numbers
     for other engines (Amazon RDS User Guide, "Upgrading a DB instance engine version").
     """
+    # Extended Support releases append a date to the last minor version, as in 11.22-rds.20240418.
+    before, after = (re.sub("-rds(?=[.])", "", str(text), flags=re.IGNORECASE) for text in (before, after))
     has_short_major = re.search("postgres|oracle|redis|valkey", str(engine).lower()) or re.fullmatch(
         r"\d\d\.\d+", str(after)
     )

@@ -20,8 +20,6 @@ SCHEMA_DESCRIPTION: Final = "its description in the registry schema"
 UNDOCUMENTED: Final = "undocumented; inferred from the property's meaning"
 """The weakest evidence. For example, filters and memberships are assumed to be unordered."""
 
-UNVERIFIED: Final = "assumed service behaviour; not confirmed by documentation or a recording"
-
 CDKD_READER: Final = "cdkd's reader, which captures the baselines"
 
 NOT_IN_RESPONSE: Final = "no response of the service API has this field"

@@ -56,6 +56,7 @@ def describe_deployment(encoder: ValueEncoder, state_etag: str) -> DeploymentSna
         declarations=declarations,
         parts={_hash(path): _hash(content) for path, content in parts},
         observed=None if record.observed is None else encoder.encode(undeclared, restorable=True),
+        captured_names=tuple(name for name in declarations if name in record.baseline),
     )
 
 
@@ -194,7 +195,7 @@ class DeploymentChange:
             # A declared value that was removed would otherwise look like one that cdkd does not capture.
             removed = [
                 path
-                for path in self._snapshot.changed_paths
+                for path in (*self._snapshot.changed_paths, *((name,) for name in self._old.captured_names))
                 if self._is_declared(path) and get_value(self._record.baseline, path) is ABSENT
             ]
             return [*iter_differing_paths(self._old.observed, self._new.observed, ()), *removed]

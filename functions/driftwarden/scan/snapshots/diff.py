@@ -166,7 +166,13 @@ def _restore_absorbed(
         # A hash cannot be restored. `_find_hashed_changes` compares it instead.
         observed = replace_value(observed, path, get_value(result.live, path) if is_hashed(value) else value)
     current = (a for a in record.acceptances if identify_acceptance(a) not in deployment.ended_acceptances)
-    return replace(record, observed=observed, acceptances=tuple(current))
+    # These were restored from the template, so they lack the fields that AWS fills in.
+    declared = (
+        path
+        for path in deployment.absorbed_paths
+        if get_value(observed, path) == get_value(record.properties, path) is not ABSENT
+    )
+    return replace(record, observed=observed, acceptances=tuple(current), template_paths=tuple(declared))
 
 
 def _find_hashed_changes(

@@ -20,6 +20,7 @@ class DeploymentSnapshot(LenientModel):
         declarations: Digest of each declared top-level property.
         parts: Digest of each of their parts (see `parts.py`), by the digest of its path.
         observed: The trusted undeclared values of cdkd's capture, or None if there was no capture.
+        captured_names: The declared properties that the capture contained.
         absorbed_paths: Where a later capture differs from `observed` although the template did not change.
         acceptances: Ids of the acceptances that were applied, with the name of their property.
         ended_acceptances: Ids of those that a template change ended. A rollback does not revive them.
@@ -30,6 +31,7 @@ class DeploymentSnapshot(LenientModel):
     declarations: dict[str, str]
     parts: dict[str, str] = Field(default={})
     observed: dict[str, Any] | None
+    captured_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
     acceptances: dict[str, str] = Field(default={})
     ended_acceptances: tuple[str, ...] = ()

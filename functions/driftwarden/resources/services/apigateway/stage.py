@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, ParentType, Removal
 from driftwarden.resources.spec.converters import capitalize_keys, pick, tag_list, tag_map, to_request_value
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite
+from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning
 
 
@@ -94,7 +95,64 @@ _TAGS = TagWrite(
 # One request, because related fields such as the log destination and format must be sent together.
 _STAGE = build_patch_write("UpdateStage", {"restApiId": REST_API, "stageName": "{id}"})
 
-STAGE = ResourceType(
+_GET_STAGE = Call(
+    "GetStage",
+    {"restApiId": REST_API, "stageName": "{id}"},
+    cached_path="main",
+    # Otherwise the MethodSettings property has all settings.
+    when=lambda read: bool(read.properties.get("MethodSettings")) and read.record.provisioned_by != "cc-api",
+)
+_SWITCHED_OFF: Final = {
+    "CachingEnabled": False,
+    "DataTraceEnabled": False,
+    "LoggingLevel": "OFF",
+    "MetricsEnabled": False,
+}
+_ALL_METHODS: Final = "*/*"
+
+
+def _normalize_method_key(key: str) -> str:
+    return key.replace("~1", "/").lstrip("/")
+
+
+def _list_overrides(read: ChildRead) -> Iterator[Child]:
+    """Yield the settings of undeclared methods, and undeclared features that are on for declared ones."""
+    live = (read.fetch(_GET_STAGE) or {}).get("methodSettings", {})
+    declared: dict[str, Any] = {_ALL_METHODS: {}} | {
+        _normalize_method_key("/".join(_build_method_key(entry))): entry
+        for entry in read.properties.get("MethodSettings") or ()
+    }
+    for key, settings in live.items():
+        entry = declared.get(_normalize_method_key(key))
+        if entry is None:
+            yield {"path": key, **settings, "undo": {"op": "remove", "path": f"/{key}"}}
+            continue
+        for name, off in _SWITCHED_OFF.items():
+            field, path = name[0].lower() + name[1:], "/".join((key, *_SETTINGS[name]))
+            inherited = off if key == _ALL_METHODS else live.get(_ALL_METHODS, {}).get(field)
+            if name not in entry and settings.get(field, off) not in (off, inherited):
+                undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
+                yield {"path": path, field: settings[field], "undo": undo}
+
+
+_OVERRIDES = ChildCollection(
+    name="MethodOverrides",
+    calls=(_GET_STAGE,),
+    list_children=_list_overrides,
+    identity="path",
+    omit=("undo",),
+    created_by="UpdateStage",
+    effect="An added method setting changes logging, caching or throttling",
+    removal=Removal(
+        Write(
+            "UpdateStage", {"restApiId": REST_API, "stageName": "{id}", "patchOperations": ["{child.undo}"]}
+        ),
+        ("arn:{partition}:apigateway:{region}::/restapis/{props.RestApiId}/stages/{id}",),
+        "the method returns to its default logging, caching or throttling",
+    ),
+)
+
+STAGE = ParentType(
     name="AWS::ApiGateway::Stage",
     console_page="apigateway/main/apis/{props.RestApiId}/stages?api={props.RestApiId}",
     service="apigateway",
@@ -157,4 +215,5 @@ STAGE = ResourceType(
         "Variables": Prop(write=_STAGE, unset={}, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
     writes=(_STAGE, _TAGS),
+    children=(_OVERRIDES,),
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from itertools import product
 from typing import Any, Final
 
@@ -112,7 +113,9 @@ def find_capacity_ranges(record: ResourceState, stack: SiblingLookup) -> Iterato
 
 def _is_next_occurrence(value: ControlledValue) -> bool:
     """Match a later start time of a recurring action, for which AWS reports the next run."""
-    is_time = str(value.actual).endswith("Z")
+    # A cron expression recurs within a year.
+    years = {str(value.expected)[:4], str(datetime.now(UTC).year + 1)}
+    is_time = str(value.actual).endswith("Z") and str(value.actual)[:4] <= max(years)
     return (
         is_time
         and "Recurrence" in value.record.properties

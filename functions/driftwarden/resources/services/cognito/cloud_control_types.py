@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from driftwarden.core.model import UNKNOWN
+from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNVERIFIED
+from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 USER_POOL_RESOURCE_SERVER = ResourceType(
@@ -42,9 +46,18 @@ IDENTITY_POOL_ROLE_ATTACHMENT = ResourceType(
 )
 
 
+def _resolve_encryption_certificate(value: ControlledValue) -> Any:
+    """Expect the SAML encryption certificate that Cognito issues itself."""
+    path = ("ActiveEncryptionCertificate",)
+    return replace_value(value.expected, path, get_value(value.actual, path))
+
+
 USER_POOL_IDENTITY_PROVIDER = ResourceType(
     name="AWS::Cognito::UserPoolIdentityProvider",
-    properties={"AttributeMapping": Prop(initial_value=UNKNOWN, evidence=UNVERIFIED)},
+    properties={
+        "AttributeMapping": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "ProviderDetails": Prop(controlled_by=_resolve_encryption_certificate, evidence=BUG_REPORT),
+    },
 )
 
 

@@ -172,7 +172,7 @@ def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
 
 def resolve_warm_throughput(value: ControlledValue) -> Any:
     """Return the expected warm throughput, allowing for the increases that DynamoDB makes with traffic."""
-    return _raise_units(value.expected, value.actual)
+    return _raise_units(value.expected, value.actual, _get_fixed_capacity(value, value.live))
 
 
 def resolve_index_warm_throughput(value: ControlledValue) -> Any:
@@ -180,21 +180,33 @@ def resolve_index_warm_throughput(value: ControlledValue) -> Any:
     if not isinstance(value.expected, list):
         return value.expected
     name = "WarmThroughput"
-    live = {str(get_path(index, "IndexName")): get_path(index, name) for index in list_or_empty(value.actual)}
-    return [
-        index
-        if get_path(index, name) is ABSENT
-        else {**index, name: _raise_units(index[name], live.get(str(index.get("IndexName"))))}
-        for index in value.expected
-    ]
+    live = {str(get_path(index, "IndexName")): index for index in list_or_empty(value.actual)}
+
+    def resolve(index: Any) -> Any:
+        actual = live.get(str(index.get("IndexName")))
+        return {
+            **index,
+            name: _raise_units(index[name], get_path(actual, name), _get_fixed_capacity(value, actual)),
+        }
+
+    return [index if get_path(index, name) is ABSENT else resolve(index) for index in value.expected]
 
 
-def _raise_units(expected: Any, actual: Any) -> Any:
+def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
+    """Return the provisioned throughput of a live table or index, or ABSENT if traffic can exceed it."""
+    targets = value.stack.find_by_type("AWS::ApplicationAutoScaling::ScalableTarget")
+    is_scaled = any(
+        value.record.physical_id in str(target.properties.get("ResourceId")).split("/") for target in targets
+    )
+    return ABSENT if is_scaled or _UNITS not in value.record.properties else get_path(live, _UNITS)
+
+
+def _raise_units(expected: Any, actual: Any, capacity: Any) -> Any:
     if not (isinstance(expected, Mapping) and isinstance(actual, Mapping)):
         return expected
-    return {
-        name: max(units, actual[name])
-        if isinstance(units, int) and isinstance(actual.get(name), int)
-        else units
-        for name, units in expected.items()
-    }
+    raised = dict(expected)
+    for name, units in expected.items():
+        live, limit = actual.get(name), get_path(capacity, name.replace("UnitsPerSecond", "CapacityUnits"))
+        if isinstance(units, int) and isinstance(live, int) and not (isinstance(limit, int) and live > limit):
+            raised[name] = max(units, live)
+    return raised

@@ -57,6 +57,11 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
 )
 
 
+def _count_secondary_addresses(context: ResourceRead) -> Any:
+    is_declared = "SecondaryPrivateIpAddressCount" in context.properties
+    return len(_list_secondary_addresses(context)) or (0 if is_declared else ABSENT)
+
+
 def _build_secondary_reader(field: str) -> Callable[[ResourceRead], Any]:
 
     def read(context: ResourceRead) -> Any:
@@ -113,9 +118,7 @@ NAT_GATEWAY = ResourceType(
         "ConnectivityType": Prop(),
         "PrivateIpAddress": Prop(response_path="NatGatewayAddresses.0.PrivateIp"),
         "SecondaryAllocationIds": Prop(read=_build_secondary_reader("AllocationId")),
-        "SecondaryPrivateIpAddressCount": Prop(
-            read=lambda context: len(_list_secondary_addresses(context)) or ABSENT
-        ),
+        "SecondaryPrivateIpAddressCount": Prop(read=_count_secondary_addresses),
         "SecondaryPrivateIpAddresses": Prop(
             read=_build_secondary_reader("PrivateIp"), kind=ComparisonKind.SET, evidence=TERRAFORM
         ),

@@ -208,9 +208,13 @@ def _build_port_normalizer(field: str) -> Callable[[Mapping[str, Any]], Any]:
     return normalize
 
 
-_FROM_PORT: Final = Prop(normalize=_build_port_normalizer("FromPort"), evidence="IpPermission reference")
+_FROM_PORT: Final = Prop(
+    default=-1, normalize=_build_port_normalizer("FromPort"), evidence="IpPermission reference"
+)
 _PROTOCOL: Final = Prop(kind=ComparisonKind.PROTOCOL, evidence="IpPermission reference")
-_TO_PORT: Final = Prop(normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference")
+_TO_PORT: Final = Prop(
+    default=-1, normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference"
+)
 
 _RULES = CustomWrite(
     _set_rules,

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED
+from driftwarden.resources.spec.sources import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.types import Call, Prop, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 
@@ -132,6 +132,7 @@ LOAD_BALANCER = ParentType(
             remove=_RESET_CAPACITY_RESERVATION,
             serialize=as_is,
         ),
+        "MinimumLoadBalancerCapacity.CapacityUnits": Prop(default=0, evidence=CDKD_READER),
         "Name": Prop(response_path="LoadBalancerName"),
         "Scheme": Prop(),
         "SecurityGroups": Prop(

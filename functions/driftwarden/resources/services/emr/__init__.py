@@ -1,5 +1,5 @@
 """Amazon EMR."""
 
-from driftwarden.resources.services.emr.cluster import CLUSTER, INSTANCE_GROUP_CONFIG
+from driftwarden.resources.services.emr.cluster import CLUSTER, INSTANCE_FLEET_CONFIG, INSTANCE_GROUP_CONFIG
 
-TYPES = (CLUSTER, INSTANCE_GROUP_CONFIG)
+TYPES = (CLUSTER, INSTANCE_FLEET_CONFIG, INSTANCE_GROUP_CONFIG)

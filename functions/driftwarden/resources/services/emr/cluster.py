@@ -24,8 +24,14 @@ from driftwarden.resources.spec.converters import (
     tag_list,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
-from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, refers_to
+from driftwarden.resources.spec.sources import (
+    BUG_REPORT,
+    NOT_IN_RESPONSE,
+    SCHEMA_DESCRIPTION,
+    TERRAFORM,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
 
@@ -272,11 +278,24 @@ def _is_group(record: ResourceState, resource: str) -> bool:
     return resource.rpartition("/")[2] == record.physical_id
 
 
+def _find_member_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
+    """Yield the ranges of a separately declared group or fleet, including its cluster's managed scaling."""
+    yield from scaled_by("elasticmapreduce:instancegroup:InstanceCount", _is_group)(record, stack)
+    for cluster in stack.find_by_type("AWS::EMR::Cluster"):
+        if any(refers_to(record.properties.get(name), cluster) for name in ("ClusterId", "JobFlowId")):
+            yield from _get_managed_scaling_range(cluster, stack)
+
+
+_SCALED_MEMBER: Final = Prop(autoscaled_by=_find_member_ranges, evidence=BUG_REPORT)
+
+INSTANCE_FLEET_CONFIG = ResourceType(
+    name="AWS::EMR::InstanceFleetConfig",
+    properties={"TargetOnDemandCapacity": _SCALED_MEMBER, "TargetSpotCapacity": _SCALED_MEMBER},
+)
+
 INSTANCE_GROUP_CONFIG = ResourceType(
     name="AWS::EMR::InstanceGroupConfig",
     properties={
-        "InstanceCount": Prop(
-            autoscaled_by=scaled_by("elasticmapreduce:instancegroup:InstanceCount", _is_group)
-        ),
+        "InstanceCount": _SCALED_MEMBER,
     },
 )

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.services.glue.crawled import resolve_crawled_table
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
 from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -109,6 +110,8 @@ TABLE = ResourceType(
             pick_with_defaults(_TABLE, *_TABLE_FIELDS),
             convert_uncaptured=pick_with_defaults(_TABLE, *_TABLE_FIELDS, "ViewDefinition"),
             response_path="main",
+            controlled_by=resolve_crawled_table,
+            evidence="SchemaChangePolicy reference",
         ),
         "TableInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
         "TableInput.Parameters": Prop(initial_value=UNKNOWN, evidence=RECORDED),

@@ -18,7 +18,11 @@ from driftwarden.resources.services.rds.common import (
     build_tag_writes,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.controllers import accept_if, accept_new_default, get_setting
+from driftwarden.resources.spec.controllers import (
+    accept_if,
+    accept_new_default,
+    get_setting,
+)
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
     map_items,
@@ -31,7 +35,7 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED, UNVERIFIED
+from driftwarden.resources.spec.sources import BUG_REPORT, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 
@@ -97,7 +101,7 @@ _PROPERTIES: Final = {
     "AutomaticBackupReplicationRetentionPeriod": Prop(
         unreadable_reason="returned only in the backup's destination region", partly_compared=True
     ),
-    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=UNVERIFIED),
+    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=BUG_REPORT),
     "BackupRetentionPeriod": Prop(write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
     "BackupTarget": Prop(),
     "CACertificateIdentifier": Prop(

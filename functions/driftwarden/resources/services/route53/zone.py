@@ -21,7 +21,6 @@ from driftwarden.resources.spec.sources import (
     NOT_IN_RESPONSE,
     RECORDED,
     SCHEMA_DESCRIPTION,
-    UNVERIFIED,
 )
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
@@ -359,7 +358,11 @@ RECORD_SET_GROUP = ResourceType(
 
 HEALTH_CHECK = ResourceType(
     name="AWS::Route53::HealthCheck",
-    properties={"HealthCheckConfig.EnableSNI": Prop(initial_value=UNKNOWN, evidence=UNVERIFIED)},
+    properties={
+        "HealthCheckConfig.EnableSNI": Prop(
+            initial_value=UNKNOWN, evidence="Terraform's aws_route53_health_check: on by default for HTTPS"
+        )
+    },
 )
 
 

@@ -135,7 +135,12 @@ def build_custom_notification_finder(name: str) -> OwnedElementsFinder:
 
 
 def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -> Iterator[bool]:
-    """Yield True if a custom resource enables EventBridge for the bucket."""
+    """Yield True if a custom resource or GuardDuty's malware scanning enables EventBridge for the bucket."""
+    for plan in stack.find_by_type("AWS::GuardDuty::MalwareProtectionPlan"):
+        if refers_to(
+            get_path(plan.properties, "ProtectedResource.S3Bucket.BucketName"), record, "BucketName"
+        ):
+            yield True
     for configuration in _find_declared_configurations(record, stack):
         if "EventBridgeConfiguration" in configuration:
             yield True

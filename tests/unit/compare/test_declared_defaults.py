@@ -1,0 +1,52 @@
+"""A template may spell out a default that AWS or the reader omits."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
+
+ALL_TRAFFIC = {"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
+NO_RECOVERY = {"PointInTimeRecoveryEnabled": False}
+BUS = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/"
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "default", "other", "returned"),
+    [
+        ("AutoScaling::AutoScalingGroup", "MaxInstanceLifetime", "0", 86400, None),
+        ("DynamoDB::Table", "TableClass", "STANDARD", "STANDARD_INFREQUENT_ACCESS", None),
+        (
+            "DynamoDB::Table",
+            "PointInTimeRecoverySpecification",
+            NO_RECOVERY | {"RecoveryPeriodInDays": 35},
+            {"PointInTimeRecoveryEnabled": True},
+            NO_RECOVERY,
+        ),
+        (
+            "EC2::SecurityGroup",
+            "SecurityGroupEgress",
+            [ALL_TRAFFIC | {"FromPort": -1, "ToPort": 65535}],
+            [ALL_TRAFFIC | {"IpProtocol": "tcp", "FromPort": 1, "ToPort": 2}],
+            [ALL_TRAFFIC],
+        ),
+        (
+            "ElasticLoadBalancingV2::LoadBalancer",
+            "MinimumLoadBalancerCapacity",
+            {"CapacityUnits": 0},
+            {"CapacityUnits": 100},
+            None,
+        ),
+        ("Events::Rule", "EventBusName", BUS + "default", BUS + "orders", None),
+        ("SecretsManager::Secret", "KmsKeyId", "alias/aws/secretsmanager", "alias/own", ""),
+    ],
+)
+def test_only_the_default_may_be_omitted(
+    kind: str, name: str, default: Any, other: Any, returned: Any
+) -> None:
+    live = {} if returned is None else {name: returned}
+    for capture in (None, live):
+        assert not Deployed(kind, {name: default}).scan(capture, live)[0]
+    assert Deployed(kind, {name: other}).scan(None, live)[0] == {name}
