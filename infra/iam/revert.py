@@ -64,14 +64,24 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
 
 
 def build_member_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
-    """Yield the `extra_write_actions` of stacks in other accounts, each valid only in its own account."""
+    """Yield the `extra_write_actions` of stacks in other accounts, each valid only in its own account.
+
+    Accounts with the same setting share a statement, because all of them must fit one inline policy.
+    """
+    groups: defaultdict[tuple[str, str], list[WatchedStack]] = defaultdict(list)
     for watched in stacks:
-        statements = [_allow_pass_role(watched)] if PASS_ROLE in watched.extra_write_actions else []
-        if actions := {*watched.extra_write_actions} - {PASS_ROLE}:
-            statements.append(iam.PolicyStatement(actions=sorted(actions), resources=[WILDCARD]))
-        for statement in statements:
-            statement.add_condition("StringEquals", {"aws:PrincipalAccount": watched.identity[0]})
-            yield statement
+        for action in watched.extra_write_actions:
+            limits = json.dumps(_allow_pass_role(watched).to_json()) if action == PASS_ROLE else ""
+            groups[action, limits].append(watched)
+    for (action, _), group in groups.items():
+        statement = (
+            _allow_pass_role(group[0])
+            if action == PASS_ROLE
+            else iam.PolicyStatement(actions=[action], resources=[WILDCARD])
+        )
+        accounts = sorted({watched.identity[0] for watched in group})
+        statement.add_condition("StringEquals", {"aws:PrincipalAccount": accounts})
+        yield statement
 
 
 def describe_grants(watched: WatchedStack) -> RevertGrants:

@@ -30,6 +30,9 @@ _DEFAULT_TOKEN_LENGTH: Final = 100
 
 _MORE_STACKS_HINT: Final = "raise scanner_stacks in [defaults], which moves scanners once"
 _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a separate deployment"
+_FEWER_GRANTS_HINT: Final = (
+    f"list fewer extra_read_actions, extra_write_actions, pass_roles or secrets, or {_FEWER_REVERTS_HINT}"
+)
 _SMALLER_POLICY_HINT: Final = "set resource_types, or list fewer secrets and keys"
 
 
@@ -78,7 +81,7 @@ def _find_violations(path: Path, template: dict[str, Any]) -> Iterator[str]:
     for role, count in _count_managed_policies(template).items():
         if count > MAX_POLICIES_PER_ROLE:
             yield f"{prefix}{role}: " + _format_violation(
-                "managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, _FEWER_REVERTS_HINT
+                "managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, _FEWER_GRANTS_HINT
             )
 
 

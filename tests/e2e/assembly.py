@@ -21,7 +21,7 @@ def pack(assembly: Path) -> None:
 
 def install(assembly: Path, emulator: Emulator) -> None:
     """Upload the assets, and create one stack after the other."""
-    s3, cloudformation = emulator.client("s3"), emulator.client("cloudformation")
+    s3 = emulator.client("s3")
     s3.create_bucket(Bucket=_BUCKET)
     emulator.client("ssm").put_parameter(**_VERSION)
     for packed in assembly.glob("asset.*.zip"):
@@ -29,14 +29,19 @@ def install(assembly: Path, emulator: Emulator) -> None:
     artifacts = json.loads((assembly / "manifest.json").read_text())["artifacts"]
     for name, artifact in artifacts.items():
         if artifact["type"] == "aws:cloudformation:stack":
-            template = assembly / artifact["properties"]["templateFile"]
-            s3.put_object(Bucket=_BUCKET, Key=template.name, Body=template.read_bytes())
-            cloudformation.create_stack(
-                StackName=name,
-                TemplateURL=f"{emulator.endpoint}/{_BUCKET}/{template.name}",
-                Capabilities=["CAPABILITY_NAMED_IAM"],
-            )
-            waiter_config = {"Delay": 1, "MaxAttempts": 120}
-            cloudformation.get_waiter("stack_create_complete").wait(
-                StackName=name, WaiterConfig=waiter_config
-            )
+            create_stack(emulator, name, assembly / artifact["properties"]["templateFile"], _BUCKET)
+
+
+def create_stack(emulator: Emulator, name: str, template: Path, bucket: str, **parameters: str) -> None:
+    """Upload a template to a bucket, create its stack and wait until it is complete."""
+    emulator.client("s3").put_object(Bucket=bucket, Key=template.name, Body=template.read_bytes())
+    cloudformation = emulator.client("cloudformation")
+    cloudformation.create_stack(
+        StackName=name,
+        TemplateURL=f"{emulator.endpoint}/{bucket}/{template.name}",
+        Parameters=[{"ParameterKey": key, "ParameterValue": value} for key, value in parameters.items()],
+        Capabilities=["CAPABILITY_NAMED_IAM"],
+    )
+    cloudformation.get_waiter("stack_create_complete").wait(
+        StackName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 120}
+    )

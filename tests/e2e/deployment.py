@@ -48,9 +48,9 @@ class Deployment:
         self._approvals = ""
         self.outputs: dict[str, str] = {}
 
-    def synthesize(self, folder: Path) -> None:
-        """Synthesize the cloud assembly for `watched-stacks.toml`."""
-        configured = ("-c", "target=local", "-c", f"config={CONFIGURATION}")
+    def synthesize(self, folder: Path, configuration: Path = CONFIGURATION) -> None:
+        """Synthesize the cloud assembly for a configuration file."""
+        configured = ("-c", "target=local", "-c", f"config={configuration}")
         # Template validation is covered by `tests/infra`.
         self._run_cdk("synth", "--quiet", "--no-validation", "--output", str(folder), *configured)
         pack(folder)
@@ -129,13 +129,13 @@ class Deployment:
         (name,) = (item for item in found if f"-Scan{stack}" in item)
         return str(name)
 
-    def get_latest_report(self, stack: str, region: str = REGION) -> dict[str, Any]:
+    def get_latest_report(self, stack: str, region: str = REGION, account: str = ACCOUNT) -> dict[str, Any]:
         """Wait for a stack's latest S3 report and return it."""
         s3 = self._emulator.client("s3")
         deadline = time.monotonic() + _TIMEOUT_SECONDS
         while True:
             try:
-                key = build_latest_key(StackId(ACCOUNT, region, stack))
+                key = build_latest_key(StackId(account, region, stack))
                 found = s3.get_object(Bucket=self.outputs["ReportsBucket"], Key=key)
                 return dict(json.loads(found["Body"].read()))
             except s3.exceptions.NoSuchKey:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import os
 import shutil
@@ -50,6 +51,8 @@ class Emulator:
         self._denial_log = self.folder / "denials.jsonl"
         self._denial_log.touch()
         self._denials_taken = 0
+        self.account = ACCOUNT
+        self._access_key = "test"
         self.settings = {"AUTH": "true", "IAM_DENIAL_LOG": str(self._denial_log)} if enforce_iam else {}
         """Variables for the emulator itself."""
         self._process: subprocess.Popen[bytes] | None = None
@@ -85,6 +88,13 @@ class Emulator:
         if denials:
             raise AssertionError("\n".join(["Unexpected IAM denials:", *map(" ".join, denials)]))
 
+    def for_account(self, account: str) -> Emulator:
+        """Return a view of this emulator whose clients and environment use another account."""
+        view = copy.copy(self)
+        # MiniStack treats a 12-digit access key as the administrator of that account.
+        view.account = view._access_key = account
+        return view
+
     def take_denials(self) -> list[Denial]:
         """Return the distinct requests that IAM denied since the previous call."""
         lines = self._denial_log.read_text().splitlines()[self._denials_taken :]
@@ -110,7 +120,7 @@ class Emulator:
             **inherited,
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath))),
             "AWS_ENDPOINT_URL": self.endpoint,
-            "AWS_ACCESS_KEY_ID": "test",
+            "AWS_ACCESS_KEY_ID": self._access_key,
             "AWS_SECRET_ACCESS_KEY": "test",
             "AWS_REGION": REGION,
             "AWS_DEFAULT_REGION": REGION,
@@ -137,7 +147,7 @@ class Emulator:
             service,
             region_name=REGION,
             endpoint_url=self.endpoint,
-            aws_access_key_id="test",
+            aws_access_key_id=self._access_key,
             aws_secret_access_key="test",
             config=Config(s3={"addressing_style": "path"}, retries={"total_max_attempts": 3}),
         )

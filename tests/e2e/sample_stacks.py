@@ -65,12 +65,13 @@ class SampleStacks:
 
     def __init__(self, emulator: Emulator) -> None:
         self._emulator = emulator
+        self._bucket = f"cdkd-state-{emulator.account}"
         self._clients = Clients(region=REGION)
         self.stacks = {stack.name: stack for stack in (Stack("Shop"), Stack("Network"), Stack("Ledger"))}
 
     def build(self) -> None:
         """Create the resources, then capture the baseline and write the state, as a deploy does."""
-        self._emulator.client("s3").create_bucket(Bucket=STATE_BUCKET)
+        self._emulator.client("s3").create_bucket(Bucket=self._bucket)
         _build_shop(self.stacks["Shop"], self._emulator.client)
         _build_network(self.stacks["Network"], self._emulator.client)
         _build_ledger(self.stacks["Ledger"], self._emulator.client)
@@ -111,7 +112,7 @@ class SampleStacks:
             "lastModified": 1_790_000_000_000,
         }
         key = f"cdkd/{stack.name}/{REGION}/state.json"
-        self._emulator.client("s3").put_object(Bucket=STATE_BUCKET, Key=key, Body=json.dumps(body))
+        self._emulator.client("s3").put_object(Bucket=self._bucket, Key=key, Body=json.dumps(body))
 
     def _observe(self, record: ResourceState, siblings: dict[str, ResourceState]) -> dict[str, Any]:
         result = read_resource(

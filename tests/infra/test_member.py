@@ -10,12 +10,13 @@ from typing import Any
 import pytest
 
 import infra
-from infra.config.models import DeploymentConfig, DeploymentDefaults
+from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
 from infra.stacks.quotas import (
     MAX_INLINE_POLICY_CHARS,
     MAX_MANAGED_POLICY_CHARS,
     MAX_POLICIES_PER_ROLE,
     MAX_TEMPLATE_BYTES,
+    check_quotas,
     render_with_placeholders,
 )
 
@@ -188,3 +189,24 @@ def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
 
     actual = lint(synthesized.read_text(), config=ManualArgs(regions=["us-east-1"]))
     assert [f"{match.rule.id} {match.message}" for match in actual] == []
+
+
+def test_extra_write_actions_of_many_accounts_fit_the_revert_role(tmp_path: Path) -> None:
+    import aws_cdk as cdk
+
+    from infra.stacks.member_account import add_member_template
+
+    stacks = [
+        WatchedStack(
+            name=f"Shop{number}",
+            region="eu-west-1",
+            role_arn=f"arn:aws:iam::{number:012}:role/driftwarden-reader",
+            revert=True,
+            revert_role_arn=f"arn:aws:iam::{number:012}:role/driftwarden-reverter",
+            extra_write_actions=["iam:PassRole", *(f"glue:UpdateSetting{index}" for index in range(60))],
+        )
+        for number in range(40)
+    ]
+    app = cdk.App(outdir=str(tmp_path), builtin_cloud_formation_validation=False)
+    add_member_template(app, DeploymentConfig(defaults=DEFAULTS, stacks=stacks))
+    check_quotas(Path(app.synth().directory))

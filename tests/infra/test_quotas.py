@@ -130,7 +130,7 @@ LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
                 }
                 for n in range(11)
             },
-            "Role: 11 managed policies per role (IAM) exceeds the quota of 10",
+            "Role: 11 managed policies per role (IAM) exceeds the quota of 10; list fewer extra_read_actions",
         ),
     ],
 )
