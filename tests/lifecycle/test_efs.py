@@ -9,7 +9,9 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_writes, make_resource_state
 
 TYPE = "AWS::EFS::FileSystem"
@@ -167,3 +169,15 @@ def test_access_point_is_never_updated(sandbox: Sandbox) -> None:
     )
     (refused,) = sandbox.plan().refused
     assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+
+
+def test_access_point_that_is_being_deleted_is_not_an_addition(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    sandbox.record(
+        "Files", "AWS::EFS::FileSystem", sandbox.client("efs").create_file_system()["FileSystemId"]
+    )
+    points = [{"AccessPointId": state, "LifeCycleState": state} for state in ("available", "deleting")]
+    stub_operations(sandbox, monkeypatch, {"DescribeAccessPoints": lambda _: {"AccessPoints": points}})
+    assert sandbox.find_drift() == {"Files": ["AccessPoints.available"]}

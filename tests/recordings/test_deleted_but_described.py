@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource
+from driftwarden.core.model import DeletedResource, LiveResource
 from tests.recordings.conftest import ResourceReader, StubResponses
 
 
@@ -30,10 +30,11 @@ from tests.recordings.conftest import ResourceReader, StubResponses
             {"AutoScalingGroups": [{"Status": "Delete in progress"}]},
         ),
         (
-            "AppRunner::Service",
-            "cloudcontrol:GetResource",
-            {"ResourceDescription": {"Properties": json.dumps({"Status": "DELETED"})}},
+            "ECS::Cluster",
+            "ecs:DescribeClusters",
+            {"clusters": [{"clusterName": "a", "status": "DEPROVISIONING"}]},
         ),
+        ("ECS::Service", "ecs:DescribeServices", {"services": [{"serviceName": "a", "status": "DRAINING"}]}),
     ],
 )
 def test_resource_with_deletion_status_is_deleted(
@@ -45,3 +46,28 @@ def test_resource_with_deletion_status_is_deleted(
 ) -> None:
     responses[operation] = response
     assert read(f"AWS::{resource_type}", "resource") == DeletedResource()
+
+
+@pytest.mark.parametrize(
+    ("resource_type", "live", "is_deleted"),
+    [
+        ("AppRunner::Service", {"Status": "DELETED"}, True),
+        ("EC2::SecurityGroupVpcAssociation", {"State": "disassociated"}, True),
+        ("FSx::S3AccessPointAttachment", {"Lifecycle": "DELETING"}, True),
+        ("HealthLake::FHIRDatastore", {"DatastoreStatus": "DELETED"}, True),
+        ("IoTTwinMaker::Entity", {"Status": {"State": "DELETING"}}, True),
+        ("Pipes::Pipe", {"CurrentState": "DELETING"}, True),
+        ("RedshiftServerless::Namespace", {"Namespace": {"Status": "DELETING"}}, True),
+        ("SES::MailManagerArchive", {"ArchiveState": "PENDING_DELETION"}, True),
+        ("SageMaker::Project", {"ProjectStatus": "DeleteCompleted"}, True),
+        ("MediaLive::Input", {"State": "DETACHED"}, False),
+        ("MediaLive::SignalMap", {"MonitorDeployment": {"Status": "DELETE_COMPLETE"}}, False),
+    ],
+)
+def test_only_its_own_status_marks_a_cloud_control_resource_as_deleted(
+    read: ResourceReader, responses: StubResponses, resource_type: str, live: dict[str, Any], is_deleted: bool
+) -> None:
+    responses["cloudcontrol:GetResource"] = {"ResourceDescription": {"Properties": json.dumps(live)}}
+    assert read(f"AWS::{resource_type}", "resource") == (
+        DeletedResource() if is_deleted else LiveResource(live)
+    )

@@ -6,9 +6,18 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT, SeverityLevel
-from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.protocols import ResourceUpdate, template_declares
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
@@ -27,6 +36,10 @@ def _drop_unused_throughput(update: ResourceUpdate, request: dict[str, Any]) -> 
 
 def _is_available(update: ResourceUpdate) -> bool:
     return bool(update.get("main.LifeCycleState", "available") == "available")
+
+
+def _is_deleted(child: Child, _: ChildRead) -> bool:
+    return is_deleted_status(child.get("LifeCycleState"))
 
 
 def _split_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -58,6 +71,7 @@ _FILE_SYSTEM_CHILDREN = (
         identity="MountTargetId",
         omit=("LifeCycleState",),
         declared_by=(DeclaredBy("AWS::EFS::MountTarget"),),
+        is_implicit=_is_deleted,
         created_by="CreateMountTarget",
         level=SeverityLevel.HIGH,
         effect="An added mount target exposes the file system in another subnet",
@@ -69,6 +83,7 @@ _FILE_SYSTEM_CHILDREN = (
         identity="AccessPointId",
         omit=("LifeCycleState", "ClientToken"),
         declared_by=(DeclaredBy("AWS::EFS::AccessPoint"),),
+        is_implicit=_is_deleted,
         created_by="CreateAccessPoint",
         level=SeverityLevel.HIGH,
         effect="An added access point gives access to files as another user",

@@ -111,7 +111,7 @@ class ChildCollection:
         describe: Returns fields that the listing lacks. It is called only for additions.
         omit: Fields left out of the reported definition because they change by themselves or are credentials.
         declared_by: The resource types that declare such a child.
-        is_implicit: Whether AWS or the parent's own properties created the child.
+        is_implicit: Whether AWS or the parent's own properties created the child, or it is being deleted.
         unless_reported: A property of the parent that also holds these children. The collection is skipped
             while that property has a finding.
         skip_reason: Given the parent's declared properties, returns why implicit children cannot be told from

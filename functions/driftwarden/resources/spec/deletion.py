@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import re
 from datetime import datetime
+from functools import cache
 from typing import Any, Final
 
+from driftwarden.resources.schema import get_schema
+
 _DELETED_STATUS: Final = re.compile(
-    r"delet(ed|ing)|delet(e|ion)(inprogress|complete|pending|scheduled)|pending(replica)?delet(e|ion)"
-    r"|terminat(ed|ing|edwitherrors)"
+    r"(delet|terminat|disassociat)(ed|ing)|terminatedwitherrors|shuttingdown|deprovisioning"
+    r"|(delete|deletion|removal)(requested|initiating|pending|scheduled|inprogress|completed?|succeeded)"
+    r"|pending(replica)?delet(e|ion)"
 )
-"""Statuses from the service models, in lowercase and without separators. A failed deletion is excluded."""
+"""From the service models and schemas, in lowercase without separators. A failed deletion is excluded."""
 
 
 def is_deleted_status(status: Any) -> bool:
@@ -22,3 +26,28 @@ def is_deleted_status(status: Any) -> bool:
     if isinstance(status, str):
         return bool(_DELETED_STATUS.fullmatch(re.sub(r"[ _-]", "", status.lower())))
     return isinstance(status, datetime)
+
+
+@cache
+def list_status_paths(resource_type: str) -> tuple[str, ...]:
+    """Return the dotted paths at which Cloud Control reports the status of the resource itself.
+
+    Schemas do not mark this attribute, so it is found by name: `Status`, `State` or `Lifecycle`, optionally
+    after the last words of the type's name (`DatastoreStatus` of a FHIRDatastore). That excludes the statuses
+    of parts and operations, such as `BuildStatus`.
+    """
+    schema = get_schema(resource_type)
+    if schema is None:
+        return ("Status", "State")
+    name = resource_type.rpartition("::")[2]
+    nouns = "|".join(name[word.start() :] for word in re.finditer("[A-Z]", name))
+    pattern = re.compile(
+        rf"(({nouns})\.?)?(current|lifecycle|provisioning)?(status|state|lifecycle)(\.(state|name|code))?",
+        re.IGNORECASE,
+    )
+    paths = (
+        f"{field}.{inner}".rstrip(".")
+        for field in schema.root.properties
+        for inner in schema.root.get_field(field).properties or [""]
+    )
+    return tuple(filter(pattern.fullmatch, paths))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.model import (
+    ABSENT,
     DeletedResource,
     LiveResource,
     Properties,
@@ -15,7 +16,8 @@ from driftwarden.core.model import (
 )
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
-from driftwarden.resources.spec.deletion import is_deleted_status
+from driftwarden.resources.spec.deletion import is_deleted_status, list_status_paths
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 
@@ -61,10 +63,14 @@ def _get_resource(context: ReadContext) -> ReadResult:
 
 
 def _has_deleted_status(record: ResourceState, live: Properties) -> bool:
-    """Check the resource's own status attribute: some read handlers return deleted resources."""
-    prefixes = ("", "Lifecycle", record.resource_type.rpartition("::")[2])
-    names = {prefix + suffix for prefix in prefixes for suffix in ("Status", "State")}
-    return any(is_deleted_status(live.get(name)) for name in names - record.properties.keys())
+    """Check the resource's own status, unless the template sets it.
+
+    The handler contract requires NotFound after a deletion, but schemas also list statuses such as DELETED.
+    """
+    return any(
+        is_deleted_status(get_path(live, path)) and get_path(record.properties, path) is ABSENT
+        for path in list_status_paths(record.resource_type)
+    )
 
 
 def _failed_with(result: ReadResult, *codes: str) -> bool:

@@ -42,7 +42,10 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
             "DescribeInternetGateways",
             {"InternetGatewayIds": ["{id.0}"]},
             result_path="InternetGateways.0.Attachments",
-            match=lambda attachment, context: attachment.get("VpcId") == context.parts[1],
+            match=lambda attachment, context: (
+                attachment.get("VpcId") == context.parts[1]
+                and attachment.get("State") not in {"detaching", "detached"}
+            ),
         ),
     ),
     batches=(_INTERNET_GATEWAYS,),
@@ -105,9 +108,9 @@ NAT_GATEWAY = ResourceType(
         Call(
             "DescribeNatGateways",
             {"NatGatewayIds": ["{id}"]},
-            result_path="NatGateways",
+            result_path="NatGateways.0",
             # Deleted gateways stay visible for about an hour (VPC User Guide, "Delete a NAT gateway").
-            match=lambda gateway, _: gateway.get("State") not in {"deleting", "deleted"},
+            status_path="State",
         ),
     ),
     uncaptured=("AvailabilityZoneAddresses", "SecondaryAllocationIds", "SecondaryPrivateIpAddresses", "Tags"),

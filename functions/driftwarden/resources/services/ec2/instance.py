@@ -79,9 +79,9 @@ INSTANCE = ResourceType(
         Call(
             "DescribeInstances",
             {"InstanceIds": ["{id}"]},
-            result_path="Reservations.0.Instances",
+            result_path="Reservations.0.Instances.0",
             # Terminated instances stay visible for about an hour (EC2 User Guide, "Instance lifecycle").
-            match=lambda instance, _: get_path(instance, "State.Name") not in {"shutting-down", "terminated"},
+            status_path="State.Name",
         ),
         Call(
             "DescribeVolumes",

@@ -42,14 +42,16 @@ def _get_resource_name(context: ResourceRead) -> str:
 def _build_extractor(operation: str, field: str, name: str) -> Callable[[Any, ResourceRead], Any]:
     """Build a `result_path` function for a Describe response, which reports errors under `failures`.
 
-    A deleted cluster or service stays visible for a while with status INACTIVE (Amazon ECS API Reference,
-    DescribeClusters and DescribeServices).
+    A deleted cluster or service is first DEPROVISIONING or DRAINING, and then stays visible for a while as
+    INACTIVE (Amazon ECS API Reference, Cluster and DeleteService).
     """
 
     def read(response: Any, _: ResourceRead) -> Any:
         items = response.get(field)
         if items and items[0].get(name):
-            return ABSENT if items[0].get("status") == "INACTIVE" else items[0]
+            return (
+                ABSENT if items[0].get("status") in {"DEPROVISIONING", "DRAINING", "INACTIVE"} else items[0]
+            )
         reasons = [str(f.get("reason", "")) for f in response.get("failures") or ()]
         failure = next((r for r in reasons if r != "MISSING"), None)
         if failure is not None:
