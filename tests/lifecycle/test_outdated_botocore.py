@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,25 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import Outcome
 from driftwarden.scan.stack import scan_stacks
 from tests.lifecycle.conftest import Sandbox
+
+ModelEditor = Callable[[str, str, str], None]
+
+
+@pytest.fixture
+def remove_from_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModelEditor:
+    """Return a function that removes an entry from a service model, for sessions created afterwards."""
+
+    def remove(service: str, section: str, missing: str) -> None:
+        node = model = Loader().load_service_model(service, "service-2")
+        for key in section.split("."):
+            node = node[key]
+        del node[missing]
+        folder = tmp_path / service / model["metadata"]["apiVersion"]
+        folder.mkdir(parents=True)
+        (folder / "service-2.json").write_text(json.dumps(model))
+        monkeypatch.setenv("AWS_DATA_PATH", str(tmp_path))
+
+    return remove
 
 
 @pytest.mark.parametrize(
@@ -23,8 +43,7 @@ from tests.lifecycle.conftest import Sandbox
 )
 def test_field_or_operation_missing_from_the_model_is_not_drift(
     sandbox: Sandbox,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
+    remove_from_model: ModelEditor,
     section: str,
     missing: str,
     reported: str,
@@ -33,14 +52,7 @@ def test_field_or_operation_missing_from_the_model_is_not_drift(
     logs.create_log_group(logGroupName="audit")
     logs.put_retention_policy(logGroupName="audit", retentionInDays=30)
     sandbox.record("Audit", "AWS::Logs::LogGroup", "audit", {"RetentionInDays": 30})
-    node = model = Loader().load_service_model("logs", "service-2")
-    for key in section.split("."):
-        node = node[key]
-    del node[missing]
-    folder = tmp_path / "logs" / model["metadata"]["apiVersion"]
-    folder.mkdir(parents=True)
-    (folder / "service-2.json").write_text(json.dumps(model))
-    monkeypatch.setenv("AWS_DATA_PATH", str(tmp_path))
+    remove_from_model("logs", section, missing)
 
     (report,) = scan_stacks([sandbox.state], Clients())
 
@@ -48,3 +60,50 @@ def test_field_or_operation_missing_from_the_model_is_not_drift(
     assert (finding.outcome, finding.changes) == (Outcome.NOT_COMPARED, ())
     assert reported in finding.reason
     assert "installed botocore" in finding.reason
+
+
+@pytest.mark.parametrize("field", ["readonlyRootFilesystem", "healthCheck"])
+def test_field_in_a_converted_list_is_not_drift(
+    sandbox: Sandbox, remove_from_model: ModelEditor, field: str
+) -> None:
+    web = {"name": "web", "image": "web", "memory": 64}
+    proxy = {
+        **web,
+        "name": "proxy",
+        "readonlyRootFilesystem": True,
+        "healthCheck": {"command": ["CMD", "ok"]},
+    }
+    task = sandbox.client("ecs").register_task_definition(family="shop", containerDefinitions=[web, proxy])
+    sandbox.record("Task", "AWS::ECS::TaskDefinition", task["taskDefinition"]["taskDefinitionArn"])
+    remove_from_model("ecs", "shapes.ContainerDefinition.members", field)
+    sandbox.clients = Clients()
+
+    (finding,) = sandbox.scan().findings
+
+    assert (finding.outcome, finding.changes) == (Outcome.NOT_COMPARED, ())
+    assert field.lower() in finding.reason.lower()
+
+
+def test_drift_beside_an_unreadable_field_is_reported(
+    sandbox: Sandbox, remove_from_model: ModelEditor
+) -> None:
+    events = sandbox.client("events")
+    arn = events.put_rule(Name="nightly", ScheduleExpression="rate(1 day)")["RuleArn"]
+    target = {
+        "Id": "a",
+        "Arn": "arn:aws:sqs:us-east-1:123456789012:a",
+        "DeadLetterConfig": {"Arn": "{{resolve:ssm-secure:/a}}"},
+    }
+    sandbox.record(
+        "Rule", "AWS::Events::Rule", arn, observedProperties={"Targets": [{**target, "Input": "1"}]}
+    )
+    events.put_targets(Rule="nightly", Targets=[target])
+    remove_from_model("events", "shapes.Target.members", "DeadLetterConfig")
+    sandbox.clients = Clients()
+
+    (finding,) = sandbox.scan().findings
+
+    (change,) = finding.changes
+    assert change.aws == [{**target, "DeadLetterConfig": {"Arn": "***"}}]
+    assert "DeadLetterConfig" in finding.reason
+    assert "ssm-secure" in finding.reason, "other reasons are kept"

@@ -36,6 +36,7 @@ from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
+from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.secrets import (
     ReferenceResolver,
     ResolvedBaseline,
@@ -189,6 +190,9 @@ class ResourceScanner:
         ).build(record, resolved)
         record, resolved = expected.record, expected.baseline
         comparison = self.compare(record, resolved.values, live)
+        filled = fill_unmodeled_fields(read_context, resolved.values, live, comparison.changes)
+        if filled is not live:
+            live, comparison = filled, self.compare(record, resolved.values, filled)
         changes = mask_changes(expected.mark_mismatches(comparison.changes), resolved, record)
         cause, reason = _explain_incomplete(resolved, live, read_context)
         no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
@@ -220,21 +224,23 @@ class ResourceScanner:
 def _explain_incomplete(
     resolved: ResolvedBaseline, live: Properties, context: ReadContext
 ) -> tuple[NotComparedCause | None, str]:
-    """Return the cause and reason of an incomplete comparison. A denial wins because it is fixable."""
+    """Return the cause and all reasons of an incomplete comparison. A denial wins because it is fixable."""
+    cause, reasons = resolved.cause, [resolved.reason]
     if context.unmodeled_paths:
+        cause = cause if cause is NotComparedCause.REFUSED else NotComparedCause.READ_FAILED
         names = ", ".join(sorted(map(format_path, context.unmodeled_paths)))
-        return (
-            NotComparedCause.READ_FAILED,
-            f"the installed botocore cannot read {names}; upgrade boto3 and botocore",
-        )
-    unknown_paths = [format_path(path) for path in _find_unknown_paths(live, ())]
-    if not unknown_paths:
-        return resolved.cause, resolved.reason
-    message = (
-        f"AWS withheld {', '.join(unknown_paths)}: grant kms:Decrypt on the key that encrypts it; "
-        + format_key_advice(live.get("KmsKeyArn", ""))
-    )
-    return NotComparedCause.REFUSED, "; ".join(filter(None, (resolved.reason, message)))
+        reasons.append(f"the installed botocore cannot read {names}; upgrade boto3 and botocore")
+    withheld = [
+        path
+        for path in _find_unknown_paths(live, ())
+        if not any(path[: len(prefix)] == prefix for prefix in context.unmodeled_paths)
+    ]
+    if withheld:
+        cause = NotComparedCause.REFUSED
+        names = ", ".join(map(format_path, withheld))
+        reasons.append(f"AWS withheld {names}: grant kms:Decrypt on the key that encrypts it")
+        reasons.append(format_key_advice(live.get("KmsKeyArn", "")))
+    return cause, "; ".join(filter(None, reasons))
 
 
 def _find_unknown_paths(value: Any, path: Path) -> Iterator[Path]:

@@ -196,10 +196,13 @@ def convert_fields(**converters: ConvertFunction) -> ConvertFunction:
 
 
 def rename_fields(names: Mapping[str, str]) -> Converter:
-    """Build a converter that renames fields (API name -> property name) and copies the rest."""
+    """Build a converter that renames fields (API name -> property name) and copies the rest.
+
+    A renamed field is read only under its API name, which the detection of unmodeled fields relies on.
+    """
     api_names = {property_name: api_name for api_name, property_name in names.items()}
     return Converter(
-        read=lambda value: {names.get(k, k): v for k, v in value.items()},
+        read=lambda value: {names.get(k, k): v for k, v in value.items() if k not in api_names},
         write=lambda value: {api_names.get(k, k): v for k, v in value.items()},
     )
 

@@ -72,9 +72,7 @@ def _read_properties(spec: ResourceType, context: ReadContext) -> dict[str, Any]
         context.responses[name] = (
             futures_by_key[name].result() if name in futures_by_key else _run_sub_call(call, context)
         )
-    properties = {
-        name: _read_property(name, prop, context) for name, prop in spec.readable_properties.items()
-    }
+    properties = {name: read_property(name, prop, context) for name, prop in spec.readable_properties.items()}
     for path, prop in spec.properties.items():
         if prop.if_declared:
             declared = context.get(f"props.{path}") is not ABSENT
@@ -115,7 +113,8 @@ def _references_none(template: Any, names: Collection[str]) -> bool:
     return not callable(template) and not any(f"{{{name}" in str(template) for name in names)
 
 
-def _read_property(name: str, prop: Prop, context: ReadContext) -> Any:
+def read_property(name: str, prop: Prop, context: ReadContext) -> Any:
+    """Return a property's value, or ABSENT, from the responses in `context`."""
     if prop.read:
         value = prop.read(context)
     else:

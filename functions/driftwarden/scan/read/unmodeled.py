@@ -5,22 +5,21 @@ botocore silently drops response fields that its service model lacks. Such a pro
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from botocore.model import ListShape, Shape, StructureShape
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.schema import get_schema
-from driftwarden.resources.spec.types import as_is
+from driftwarden.resources.spec.types import Call
 from driftwarden.scan.read.context import ReadContext
 
 
 def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict[str, Any]:
-    """Return `live` with UNKNOWN for each expected field that the service model lacks.
+    """Return `live` with UNKNOWN for each expected property that the service model lacks.
 
-    The paths are added to `context.unmodeled_paths`. Nested fields are checked only in properties that are
-    read without conversion, because only then do they have the API's names.
+    The paths are added to `context.unmodeled_paths`. See `unmodeled_nested` for nested fields.
     """
     marked = dict(live)
     baseline = {**context.record.properties, **context.record.baseline}
@@ -28,12 +27,9 @@ def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict
         expected, value = baseline.get(name), live.get(name, ABSENT)
         if expected is None or expected == value or prop.read:
             continue
-        shape = _find_response_shape(context, name)
-        if shape is ABSENT and value in (ABSENT, prop.empty):
+        if value in (ABSENT, prop.empty) and _find_response_shape(context, name) is ABSENT:
             marked[name] = UNKNOWN
             context.unmodeled_paths.add((name,))
-        elif prop.convert is as_is and value is not ABSENT:
-            marked[name] = _mark_nested(context, shape, expected, value, (name,))
     return marked
 
 
@@ -45,11 +41,9 @@ def _find_response_shape(context: ReadContext, name: str) -> Any:
     if head in ("id", "props", "region", "account", "partition"):
         return None
     call, rest = (calls[head], rest) if head in calls else (calls["main"], path)
-    client = context.access.clients.retrying_client(call.service or context.spec.service, context.region)
-    model = client.meta.service_model
-    if call.operation not in model.operation_names:
+    output = _get_output_shape(context, call)
+    if output is ABSENT:
         return ABSENT
-    output = model.operation_model(call.operation).output_shape
     if callable(call.result_path):
         # The function selects some part of the response, so the field may be at any depth. Such functions
         # also build the identifying (create-only) properties themselves.
@@ -57,8 +51,28 @@ def _find_response_shape(context: ReadContext, name: str) -> Any:
         if schema and (name,) in schema.create_only:
             return None
         field = rest.partition(".")[0]
-        return ABSENT if field and not _may_contain(output, field, set()) else None
+        is_modeled = any(field in shape.members for shape in _iter_structures(output, set()))
+        return ABSENT if field and not is_modeled else None
     return _descend(output, f"{call.result_path}.{rest}")
+
+
+def find_result_shape(context: ReadContext, call: Call, result: Any) -> Any:
+    """Return the shape of a call's stored result, or of its elements. Anything but a Shape means unknown."""
+    output = _get_output_shape(context, call)
+    if not callable(call.result_path):
+        return _descend(output, call.result_path)
+    if not isinstance(result, Mapping):
+        return None
+    structures = _iter_structures(output, set())
+    return max(structures, key=lambda shape: len(shape.members.keys() & result.keys()), default=None)
+
+
+def _get_output_shape(context: ReadContext, call: Call) -> Any:
+    client = context.access.clients.retrying_client(call.service or context.spec.service, context.region)
+    model = client.meta.service_model
+    if call.operation not in model.operation_names:
+        return ABSENT
+    return model.operation_model(call.operation).output_shape
 
 
 def _descend(shape: Any, path: str) -> Any:
@@ -73,27 +87,11 @@ def _descend(shape: Any, path: str) -> Any:
     return shape
 
 
-def _may_contain(shape: Shape, field: str, visited: set[str]) -> bool:
+def _iter_structures(shape: Shape, visited: set[str]) -> Iterator[StructureShape]:
     if isinstance(shape, ListShape):
-        return _may_contain(shape.member, field, visited)
-    if not isinstance(shape, StructureShape) or shape.name in visited:
-        return False
-    visited.add(shape.name)
-    return field in shape.members or any(
-        _may_contain(member, field, visited) for member in shape.members.values()
-    )
-
-
-def _mark_nested(context: ReadContext, shape: Any, expected: Any, live: Any, path: Path) -> Any:
-    is_structure = isinstance(shape, StructureShape) and not shape.is_document_type
-    if not (is_structure and isinstance(expected, Mapping) and isinstance(live, Mapping)):
-        return live
-    marked = dict(live)
-    for name, value in expected.items():
-        if name in live:
-            marked[name] = _mark_nested(context, shape.members.get(name), value, live[name], (*path, name))
-        elif name not in shape.members and path[0] in (context.record.observed or {}):
-            # cdkd captured the field, so AWS returns it. A template's field could be write-only instead.
-            marked[name] = UNKNOWN
-            context.unmodeled_paths.add((*path, name))
-    return marked
+        yield from _iter_structures(shape.member, visited)
+    elif isinstance(shape, StructureShape) and shape.name not in visited:
+        visited.add(shape.name)
+        yield shape
+        for member in shape.members.values():
+            yield from _iter_structures(member, visited)

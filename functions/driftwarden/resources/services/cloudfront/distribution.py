@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import Converter, map_items, non_empty, pick
+from driftwarden.resources.spec.converters import Converter, map_items, non_empty, pick, rename_fields
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import CDKD_READER, DOMAIN_NAMES, RECORDED, TERRAFORM
@@ -48,7 +48,8 @@ def _map_fields(fields: _FieldMap) -> Converter:
         result = {}
         for name, field in value.items():
             property_name, convert = fields.get(name, (name, _UNCHANGED))
-            result[property_name] = convert.read(field)
+            if name in fields or name not in reverse:
+                result[property_name] = convert.read(field)
         return result
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
@@ -66,7 +67,7 @@ def _keep_names(**fields: Converter) -> _FieldMap:
 
 
 def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    result: dict[str, Any] = _BEHAVIOR(behavior)
+    result: dict[str, Any] = _BEHAVIOR({k: v for k, v in behavior.items() if k != "CachedMethods"})
     methods = behavior.get("AllowedMethods")
     if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
         # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
@@ -115,8 +116,7 @@ _ORIGIN: Final = _map_fields(
 
 
 def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
-    renamed = {"Items": "Locations"}
-    return {renamed.get(k, k): v for k, v in restriction.items() if k != "Quantity"}
+    return {k: v for k, v in rename_fields({"Items": "Locations"})(restriction).items() if k != "Quantity"}
 
 
 def _write_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:

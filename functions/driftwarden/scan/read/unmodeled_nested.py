@@ -1,0 +1,111 @@
+"""Detect nested fields that differ only because the installed botocore cannot read them.
+
+Converters move and rename fields, so a property path says little about the response. Instead, a missing
+field is added to each structure of the responses whose model lacks it, and the property is converted again.
+If that restores the field, the reader takes it from a place where botocore drops it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from botocore.model import ListShape, MapShape, StructureShape
+
+from driftwarden.core.model import ABSENT, Change, Path, Properties
+from driftwarden.resources.spec.converters import recase_keys
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.scan.read.context import ReadContext
+from driftwarden.scan.read.engine import read_property
+from driftwarden.scan.read.unmodeled import find_result_shape
+
+
+def fill_unmodeled_fields(
+    context: ReadContext, expected: Properties, live: Properties, changes: Iterable[Change]
+) -> Properties:
+    """Return `live` with the expected value of each unreadable field in the changed properties.
+
+    The paths are added to `context.unmodeled_paths`. Because the fields keep their values, an accept or a
+    revert of a neighbouring field does not drop them. Sends no request.
+    """
+    for name in {str(change.path[0]) for change in changes}:
+        if name in context.spec.readable_properties:
+            value = live.get(name, ABSENT)
+            filled = _fill(context, expected.get(name), value, (name,))
+            if filled != value:
+                live = {**live, name: filled}
+    return live
+
+
+def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
+    if expected == live or expected in (None, "", [], {}):
+        return live
+    if isinstance(expected, list) and isinstance(live, list):
+        return [
+            _fill(context, _find_counterpart(item, expected), item, (*path, index))
+            for index, item in enumerate(live)
+        ]
+    if live in (ABSENT, False, [], {}) and _is_unmodeled(context, expected, path):
+        context.unmodeled_paths.add(path)
+        return expected
+    fields = {} if live is ABSENT else live
+    if not (isinstance(expected, Mapping) and isinstance(fields, Mapping)):
+        return live
+    filled = {
+        name: _fill(context, expected.get(name), fields.get(name, ABSENT), (*path, name))
+        for name in {**fields, **expected}
+    }
+    return {name: value for name, value in filled.items() if value is not ABSENT} or live
+
+
+def _find_counterpart(item: Any, candidates: list[Any]) -> Any:
+    """Return the object that has the most fields in common with `item`, or None."""
+    if not isinstance(item, Mapping) or item in candidates:
+        return None
+    return max(
+        (candidate for candidate in candidates if isinstance(candidate, Mapping)),
+        key=lambda candidate: sum(candidate.get(name) == value for name, value in item.items()),
+        default=None,
+    )
+
+
+class _OfflineContext(ReadContext):
+    def call(self, operation: str, *_args: Any, **_kwargs: Any) -> Any:
+        raise LookupError(operation)
+
+
+def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
+    if not (isinstance(path[-1], str) and path[-1].isalnum()):
+        return False
+    spec, name = context.spec, str(path[0])
+    field = spec.to_api_name(path[-1])
+    value = recase_keys(False)(expected) if spec.camel_case_api else expected
+    probe = _OfflineContext(spec, context.record, context.access, context.siblings, context.properties)
+    probe.responses.update(context.responses)
+    for call in spec.calls:
+        key = call.result_key or "main"
+        result = context.responses[key]
+        probe.responses[key] = _add_field(result, find_result_shape(context, call, result), field, value)
+        if callable(call.result_path) and isinstance(result, Mapping) and field not in result:
+            # The function may add this field itself, from another part of the response.
+            probe.responses[key] = {name: probe.responses[key][name] for name in result}
+    try:
+        found = get_path(read_property(name, spec.properties[name], probe), ".".join(map(str, path[1:])))
+    except (AttributeError, LookupError, TypeError, ValueError):
+        # The reader needs another request or another type of value, so the difference stands.
+        return False
+    return bool(found == expected)
+
+
+def _add_field(node: Any, shape: Any, field: str, value: Any) -> Any:
+    """Return a copy of a response with the field in every structure whose model lacks it."""
+    if isinstance(shape, ListShape):
+        shape = shape.member
+    if isinstance(node, list):
+        return [_add_field(item, shape, field, value) for item in node]
+    if isinstance(node, Mapping) and isinstance(shape, MapShape):
+        return {key: _add_field(item, shape.value, field, value) for key, item in node.items()}
+    if not (isinstance(node, Mapping) and isinstance(shape, StructureShape)) or shape.is_document_type:
+        return node
+    fields = {key: _add_field(item, shape.members.get(key), field, value) for key, item in node.items()}
+    return fields if field.lower() in map(str.lower, shape.members) else {field: value, **fields}
