@@ -27,7 +27,8 @@ async function decide(policy, request) {
     // Unlike the faster "unsafe" engine, this one checks the ARN against the action's resource types.
     const simulation = buildSimulation(JSON.parse(request.session), request);
     // The simulator's resource types are incomplete or ambiguous for these actions.
-    const result = /^apigateway:|^(appsync|elasticloadbalancing):.*tag/i.test(request.action)
+    const isAmbiguous = /^apigateway:|^(appsync|elasticloadbalancing):.*tag/i.test(request.action);
+    const result = isAmbiguous || request.resource === "*"
       ? { overallResult: runUnsafeSimulation(simulation, {}) }
       : await runSimulation(simulation, {});
     const decision = result.overallResult ?? result.errors.message;

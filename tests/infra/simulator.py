@@ -33,6 +33,23 @@ class Request:
     session: str = ""
 
 
+def simulate(statements: list[Any], requests: Iterable[Request], account: str) -> list[str]:
+    """Return the decision or error code for each request of a role with these statements."""
+    rows = [{**asdict(request), "account": account} for request in requests]
+    for row in rows:
+        row["context"] |= {"aws:RequestedRegion": row["region"], "aws:PrincipalAccount": account}
+    result = subprocess.run(
+        [_NODE, Path(__file__).with_name("simulate.js")],
+        input=json.dumps({"policy": {"Version": "2012-10-17", "Statement": statements}, "requests": rows}),
+        env={**os.environ, "NODE_PATH": str(_MODULES)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert result.returncode == 0, f"iam-simulate failed; `make setup` installs it: {result.stderr}"
+    return list(json.loads(result.stdout))
+
+
 class SimulatedRole:
     """The role of a cloud assembly whose logical id starts with `prefix`, deployed in `account`."""
 
@@ -55,21 +72,7 @@ class SimulatedRole:
 
     def decide(self, *requests: Request) -> list[str]:
         """Return the simulator's decision or error code for each request."""
-        rows = [{**asdict(request), "account": self.account} for request in requests]
-        for row in rows:
-            row["context"] |= {"aws:RequestedRegion": row["region"], "aws:PrincipalAccount": self.account}
-        result = subprocess.run(
-            [_NODE, Path(__file__).with_name("simulate.js")],
-            input=json.dumps(
-                {"policy": {"Version": "2012-10-17", "Statement": self.statements}, "requests": rows}
-            ),
-            env={**os.environ, "NODE_PATH": str(_MODULES)},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        assert result.returncode == 0, f"iam-simulate failed; `make setup` installs it: {result.stderr}"
-        return list(json.loads(result.stdout))
+        return simulate(self.statements, requests, self.account)
 
     def list_denied(self, requests: Iterable[Request]) -> list[str]:
         """Return the actions of the requests that are not allowed."""

@@ -12,6 +12,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.approval.resource_arns import ArnScope
 from driftwarden.remediation.approval.session_policy import build_session_policy
 from driftwarden.remediation.permissions import (
+    build_read_session_policy,
     list_default_types,
     list_read_actions,
     list_removal_actions,
@@ -19,8 +20,9 @@ from driftwarden.remediation.permissions import (
     list_write_actions,
 )
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
-from driftwarden.resources.registry import list_types
+from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema.store import list_known_types
+from driftwarden.resources.spec.iam_actions import get_iam_action
 from tests.infra.conftest import synthesize
 from tests.infra.simulator import (
     ACCOUNT,
@@ -99,6 +101,23 @@ def test_default_roles_read_every_type(assembly: Path, role: str) -> None:
     actions = {*list_read_actions(list_known_types() if role == READERS[0] else sample)}
     actions.discard("s3express:CreateSession")  # Opt-in, because the session can read objects.
     assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+
+
+def test_role_and_scan_session_allow_every_read_request(assembly: Path) -> None:
+    """Readers, batches and child listings can send only the operations that they declare."""
+    requests: list[Request] = []
+    for spec in list_types():
+        parent = find_parent_type(spec.name)
+        actions = {
+            call.action or get_iam_action(call.service or reader.service, call.operation)
+            for reader in ((spec, parent.child_spec, parent.fallback_reader) if parent else (spec,))
+            if reader
+            for calls in (reader.calls, reader.extra_read_calls, reader.batches)
+            for call in calls
+        }
+        session = build_read_session_policy([spec.name])
+        requests += (build_request(action, session=session) for action in actions)
+    assert SimulatedRole(assembly, "driftwardenreader").list_denied(requests) == ["s3express:CreateSession"]
 
 
 @pytest.mark.parametrize("role", sorted({*READERS, *WRITERS}))

@@ -64,7 +64,7 @@ TARGETS: Final = (
     target("CodeBuild::Project", "a", "codebuild:project/a"),
     target("Cognito::UserPool", "eu_a", "cognito-idp:userpool/eu_a"),
     *(
-        target(f"{service}::{name}", "a", *arns)
+        target(f"{service}::{name}", "A", *arns)
         for service in ("DocDB", "Neptune", "RDS")
         for name, *arns in (
             ("DBCluster", "rds:cluster:a"),
@@ -92,7 +92,7 @@ TARGETS: Final = (
     target("EFS::FileSystem", "fs-1", "elasticfilesystem:file-system/fs-1"),
     target("EFS::MountTarget", "fsmt-1", "elasticfilesystem:file-system/fs-1", FileSystemId="fs-1"),
     target("EMR::Cluster", "j-1", "elasticmapreduce:cluster/j-1"),
-    target("ElastiCache::CacheCluster", "a", "elasticache:cluster:a"),
+    target("ElastiCache::CacheCluster", "A", "elasticache:cluster:a"),
     target("ElastiCache::SubnetGroup", "a", "elasticache:subnetgroup:a"),
     target("ElasticLoadBalancingV2::Listener", None, "elasticloadbalancing:listener/app/a/1/2"),
     target("ElasticLoadBalancingV2::LoadBalancer", None, "elasticloadbalancing:loadbalancer/app/a/1"),

@@ -28,6 +28,7 @@ from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import StateStore
+from tests.lifecycle.authorization import WriteLog
 from tests.support.cli import use_fake_credentials
 
 REGION = "us-east-1"
@@ -211,6 +212,22 @@ def read_back(stack_scan: StackScanDetails, logical_id: str) -> dict[str, Any]:
     (live,) = (resource.live for resource in stack_scan.results if resource.record.logical_id == logical_id)
     assert live is not None, "it was read"
     return dict(live)
+
+
+@pytest.fixture(scope="session")
+def write_log() -> Iterator[WriteLog]:
+    """Check all writes at the end of the run, so that the IAM simulator starts only once."""
+    log = WriteLog(ACCOUNT)
+    yield log
+    denied = log.list_denied()
+    assert not denied, "\n".join(["The gate's session policy would deny these writes:", *denied])
+
+
+@pytest.fixture(autouse=True)
+def record_writes(
+    write_log: WriteLog, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_log.install(monkeypatch, request.node.nodeid)
 
 
 @pytest.fixture

@@ -13,19 +13,23 @@ from tests.lifecycle.requests import capture_writes, make_resource_state
 
 INSTANCE = {"DBInstanceIdentifier": "graph"}
 CLUSTER = {"DBClusterIdentifier": "graph"}
+ARNS = {
+    "DBInstance": "arn:aws:rds:us-east-1:123456789012:db:graph",
+    "DBCluster": "arn:aws:rds:us-east-1:123456789012:cluster:graph",
+}
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 EDITED = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
 each_service = pytest.mark.parametrize("service", ["DocDB", "Neptune"])
 
 
 def stub_instance(service: str, **fields: Any) -> tuple[ResourceState, dict[str, Any]]:
-    result = {**INSTANCE, "DBInstanceArn": "arn:of:it", "DBInstanceStatus": "available", **fields}
+    result = {**INSTANCE, "DBInstanceArn": ARNS["DBInstance"], "DBInstanceStatus": "available", **fields}
     record = make_resource_state(f"AWS::{service}::DBInstance", "graph")
     return record, {"DescribeDBInstances": {"DBInstances": [result]}}
 
 
 def stub_cluster(service: str, **fields: Any) -> tuple[ResourceState, dict[str, Any]]:
-    result = {**CLUSTER, "DBClusterArn": "arn:of:it", "Status": "available", **fields}
+    result = {**CLUSTER, "DBClusterArn": ARNS["DBCluster"], "Status": "available", **fields}
     record = make_resource_state(f"AWS::{service}::DBCluster", "graph")
     return record, {"DescribeDBClusters": {"DBClusters": [result]}}
 
@@ -52,7 +56,7 @@ def test_tag_drift_leads_to_tag_requests_only(sandbox: Sandbox) -> None:
 def test_tags_alone_never_modify_a_database(service: str, kind: str) -> None:
     record, responses = (stub_instance if kind == "DBInstance" else stub_cluster)(service)
     requests = capture_writes(record, responses, {"Tags": TAGS})
-    assert requests == [("AddTagsToResource", {"ResourceName": "arn:of:it", "Tags": TAGS})]
+    assert requests == [("AddTagsToResource", {"ResourceName": ARNS[kind], "Tags": TAGS})]
 
 
 @each_service

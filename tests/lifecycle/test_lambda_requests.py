@@ -190,7 +190,8 @@ def test_runtime_version_is_sent_only_when_pinned() -> None:
 
 
 UUID = "01234567-89ab-cdef-0123-456789abcdef"
-MAPPING = {"UUID": UUID, "EventSourceMappingArn": f"{ARN}:mapping", "State": "Enabled", "BatchSize": 10}
+MAPPING_ARN = f"arn:aws:lambda:us-east-1:123456789012:event-source-mapping:{UUID}"
+MAPPING = {"UUID": UUID, "EventSourceMappingArn": MAPPING_ARN, "State": "Enabled", "BatchSize": 10}
 
 
 def revert_mapping(desired: dict[str, Any], **live: Any) -> Requests:
@@ -249,8 +250,8 @@ def test_mapping_is_tagged_after_update_completes() -> None:
     requests = capture_writes(record, responses, {"BatchSize": 5, "Tags": [{"Key": "team", "Value": "shop"}]})
     assert requests == [
         ("UpdateEventSourceMapping", {"UUID": UUID, "BatchSize": 5}),
-        ("UntagResource", {"Resource": f"{ARN}:mapping", "TagKeys": ["old"]}),
-        ("TagResource", {"Resource": f"{ARN}:mapping", "Tags": {"team": "shop"}}),
+        ("UntagResource", {"Resource": MAPPING_ARN, "TagKeys": ["old"]}),
+        ("TagResource", {"Resource": MAPPING_ARN, "Tags": {"team": "shop"}}),
     ]
 
 

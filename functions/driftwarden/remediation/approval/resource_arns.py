@@ -63,6 +63,9 @@ def resolve_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
     arns = _find_target_arns(action, record, scope) or _derive_arns(action, record, scope)
     if record.resource_type in MULTI_REGION_TYPES:
         arns = {arn.replace(f":{scope.region}:", ":*:", 1) for arn in arns}
+    if action.startswith(("rds:", "elasticache:")):
+        # These services store names in lowercase, but the physical id keeps the template's case.
+        arns |= {arn.lower() for arn in arns}
     return arns | {pattern.sub(variant, arn) for pattern, variant in _VARIANTS for arn in arns}
 
 

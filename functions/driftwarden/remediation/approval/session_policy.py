@@ -55,6 +55,11 @@ def build_session_policy(record: ResourceState, scope: ArnScope, extra_actions: 
     )
 
 
+def build_removal_policy(actions: Sequence[str], arns: Sequence[str]) -> str:
+    """Return the policy for removing one added child, as JSON."""
+    return _serialize(dict.fromkeys(actions, tuple(arns)))
+
+
 def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable[str] = ()) -> Grants:
     """Map each IAM action that an update of the resource may need to its ARNs.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -11,7 +10,7 @@ from driftwarden.aws.clients import Clients, build_session_name, get_default_cli
 from driftwarden.core.model import Properties, ResourceState, StackRef
 from driftwarden.remediation.approval.permission_check import RevertGrants, check_permissions
 from driftwarden.remediation.approval.resource_arns import ArnScope
-from driftwarden.remediation.approval.session_policy import build_session_policy
+from driftwarden.remediation.approval.session_policy import build_removal_policy, build_session_policy
 from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
@@ -101,11 +100,10 @@ class RevertibleStack:
         role = self.settings.role_arn or self.settings.writer_arn
         if role is None:
             return self._get_clients()
-        statement = {"Effect": "Allow", "Action": actions, "Resource": arns}
         return Clients(
             region=self.ref.region,
             role_arn=role,
-            session_policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}),
+            session_policy=build_removal_policy(actions, arns),
             session_name=build_session_name("revert", self.ref.name, parent.logical_id),
         )
 
