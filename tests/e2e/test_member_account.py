@@ -12,9 +12,9 @@ from tests.e2e.assembly import create_stack
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.fleet import run_fleet
 from tests.e2e.gate import GateDriver
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
-from tests.e2e.test_fleet import run_fleet
 
 pytestmark = pytest.mark.e2e
 

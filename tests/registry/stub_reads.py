@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import cache
+from io import BytesIO
 from typing import Any
 
 import pytest
 from botocore.client import BaseClient
+from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ReadResult, ResourceState
@@ -15,6 +18,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
+from tests.registry.service_models import build_full_response
 
 PHYSICAL_IDS = {
     "AWS::AppSync::ApiKey": "x|x",
@@ -29,6 +33,19 @@ PHYSICAL_IDS = {
     "AWS::S3Tables::TableBucket": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b",
     "AWS::WAFv2::WebACL": "arn:aws:wafv2:eu-central-1:123456789012:regional/webacl/name/id",
 }
+
+NESTED_TYPES = {
+    "AWS::AppSync::ApiKey": "it must be among the API's keys",
+    "AWS::EC2::Route": "its destination must be among the table's routes",
+    "AWS::EC2::SecurityGroupIngress": "its ports must be among the group's permissions",
+    "AWS::EC2::VPCGatewayAttachment": "its VPC must be among the gateway's attachments",
+    "AWS::Lambda::Permission": "its statement must be in the policy document",
+    "AWS::Route53::RecordSet": "its name and type must be among the zone's records",
+    "AWS::SQS::QueuePolicy": "the policy must be among the attributes",
+}
+"""Types that a generated response does not contain, with reasons."""
+
+_TOKEN = re.compile("(?i)token|marker|truncated")
 _ARN = "arn:aws:example:eu-west-1:123456789012:one"
 _clients = Clients(region="eu-central-1")
 ApiStub = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
@@ -53,6 +70,22 @@ def build_sample(shape: dict[str, Any]) -> Any:
     texts = ["x"] if shape.get("items", {}).get("type") == "string" else []
     samples = {"array": texts, "object": {}, "integer": 1, "number": 1, "boolean": True}
     return samples.get(kind, "x")
+
+
+def deny_only(denied: str, text: str, requested: list[str]) -> ApiStub:
+    """Build a stub that denies one operation and returns a full, single-page response for the rest."""
+
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+        requested.append(operation)
+        if operation == denied:
+            raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
+        model = client.meta.service_model.operation_model(operation)
+        full = build_full_response(model.output_shape, text)
+        if model.has_streaming_output:
+            full[model.output_shape.serialization["payload"]] = BytesIO(text.encode())
+        return {name: value for name, value in full.items() if not _TOKEN.search(name)}
+
+    return respond
 
 
 def read_with_stub(

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-from io import BytesIO
 from typing import Any
 
 import pytest
@@ -12,10 +10,11 @@ from botocore.exceptions import ClientError, ReadTimeoutError
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from tests.registry.service_models import build_full_response
 from tests.registry.stub_reads import (
+    NESTED_TYPES,
     ApiStub,
     build_physical_id,
+    deny_only,
     read_with_stub,
 )
 
@@ -25,17 +24,6 @@ TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read
 each_type = pytest.mark.parametrize("spec", TYPES_WITH_CALLS, ids=lambda spec: spec.name)
 
 """Physical ids for types that need a specific format. Generated responses use the id for every string."""
-
-NESTED_TYPES = {
-    "AWS::AppSync::ApiKey": "it must be among the API's keys",
-    "AWS::EC2::Route": "its destination must be among the table's routes",
-    "AWS::EC2::SecurityGroupIngress": "its ports must be among the group's permissions",
-    "AWS::EC2::VPCGatewayAttachment": "its VPC must be among the gateway's attachments",
-    "AWS::Lambda::Permission": "its statement must be in the policy document",
-    "AWS::Route53::RecordSet": "its name and type must be among the zone's records",
-    "AWS::SQS::QueuePolicy": "the policy must be among the attributes",
-}
-"""Types that a generated response does not contain, with reasons."""
 
 CONDITIONAL_CALLS = {
     ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only if a replica declares a policy",
@@ -58,28 +46,10 @@ DELETED_ON_EMPTY_RESPONSE = {
 }
 """Types for which an empty response means that the resource does not exist."""
 
-_TOKEN = re.compile("(?i)token|marker|truncated")
-
 
 def fail_with(code: str) -> ApiStub:
     def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
         raise ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
-
-    return respond
-
-
-def deny_only(denied: str, text: str, requested: list[str]) -> ApiStub:
-    """Build a stub that denies one operation and returns a full, single-page response for the rest."""
-
-    def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
-        requested.append(operation)
-        if operation == denied:
-            raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
-        model = client.meta.service_model.operation_model(operation)
-        full = build_full_response(model.output_shape, text)
-        if model.has_streaming_output:
-            full[model.output_shape.serialization["payload"]] = BytesIO(text.encode())
-        return {name: value for name, value in full.items() if not _TOKEN.search(name)}
 
     return respond
 

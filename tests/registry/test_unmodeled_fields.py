@@ -11,12 +11,13 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ABSENT, Change, LiveResource, ResourceState
+from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.engine import read_declared_type, read_property
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
-from tests.registry.test_failures import NESTED_TYPES, TYPES, build_physical_id, build_properties, deny_only
+from tests.registry.stub_reads import NESTED_TYPES, build_physical_id, build_properties, deny_only
 from tests.support.cli import use_fake_credentials
 
 CLIENTS = Clients(region="eu-central-1")
@@ -45,7 +46,7 @@ def read_properties(context: ReadContext) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     "spec",
-    [spec for spec in TYPES if spec.calls and spec.name not in NESTED_TYPES],
+    [spec for spec in list_types() if spec.calls and spec.name not in NESTED_TYPES],
     ids=lambda spec: spec.name,
 )
 def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
