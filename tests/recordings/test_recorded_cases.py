@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -85,11 +86,14 @@ def parse_metrics(pattern: str, line: str) -> tuple[int, ...]:
 @cache
 def load_reader_scorer() -> dict[str, Any]:
     """Return the globals of the reader scoring script."""
-    return runpy.run_path(str(TOOLS / "score_readers.py"))
+    # The script sets AWS variables, which must not reach other tests.
+    with mock.patch.dict(os.environ):
+        return runpy.run_path(str(TOOLS / "score_readers.py"))
 
 
 @pytest.mark.parametrize("file", RECORDINGS, ids=lambda file: file.stem)
 def test_reader_returns_everything_cdkd_read(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    use_fake_credentials(monkeypatch)
     scorer = load_reader_scorer()
     cases = [case for case in json.loads(file.read_text()) if case["resourceType"] in DECLARED]
     lines = [(case["id"], verdict) for case in cases if (verdict := _score_case(scorer, case, monkeypatch))]
