@@ -84,7 +84,7 @@ def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
     probe.responses.update(context.responses)
     for call in spec.calls:
         key = call.result_key or "main"
-        result = context.responses[key]
+        result = context.responses.get(key, ABSENT)
         probe.responses[key] = _add_field(result, find_result_shape(context, call, result), field, value)
         if callable(call.result_path) and isinstance(result, Mapping) and field not in result:
             # The function may add this field itself, from another part of the response.
