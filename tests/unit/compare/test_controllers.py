@@ -232,7 +232,6 @@ CASES = {
         PLATFORM("4.3.0", "3.12"),
         {"OptionSettings": [{"OptionName": "ManagedActionsEnabled", "Value": "true"}]},
     ),
-    "forced Kubernetes upgrade": Case("EKS::Cluster", "Version", "1.24", "1.25", "1.99"),
     "extended support release": Case(
         DB, "EngineVersion", "11.22", "11.22-rds.20240418", "12.22-rds.20250220", {"Engine": "postgres"}
     ),
@@ -476,3 +475,26 @@ def test_warm_throughput_grows_only_to_a_fixed_capacity(units: int, reported: se
     }
     live = table | {"WarmThroughput": {"ReadUnitsPerSecond": units}}
     assert Deployed("DynamoDB::Table", table).scan(table, live)[0] == reported
+
+
+def test_kubernetes_upgrade_is_reported_even_after_the_end_of_support() -> None:
+    old = {"Version": "1.24"}
+    assert Deployed("EKS::Cluster", old).scan(old, {"Version": "1.25"})[0] == {"Version"}
+
+
+@pytest.mark.parametrize(
+    ("crawler", "is_reported"),
+    [
+        ({"DatabaseName": "Lake"}, False),
+        ({"DatabaseName": "logs"}, True),
+        ({"Targets": {"CatalogTargets": [{"DatabaseName": "lake", "Tables": ["orders"]}]}}, False),
+        ({"Targets": {"CatalogTargets": [{"DatabaseName": "lake", "Tables": ["users"]}]}}, True),
+    ],
+)
+def test_crawler_explains_only_its_own_tables(crawler: Any, *, is_reported: bool) -> None:
+    template, live = (
+        {"DatabaseName": "lake", "TableInput": {"Name": "orders", **table}}
+        for table in (build_table("a"), build_table("b", **CRAWLED))
+    )
+    reported, _ = Deployed("Glue::Table", template, {"Glue::Crawler": crawler}).scan(template, live)
+    assert bool(reported) == is_reported

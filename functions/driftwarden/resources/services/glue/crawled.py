@@ -47,7 +47,7 @@ def resolve_crawled_table(value: ControlledValue) -> Any:
         return expected
     crawlers = value.all_stacks.find_by_type("AWS::Glue::Crawler")
     crawler = next((other for other in crawlers if other.physical_id == name), None)
-    if crawler is None:
+    if crawler is None or not _can_crawl(crawler, value.record):
         return expected
     paths = [path for path in _METADATA if get_value(value.declared, path) is ABSENT]
     paths += [
@@ -58,6 +58,18 @@ def resolve_crawled_table(value: ControlledValue) -> Any:
     for path in paths:
         expected = replace_value(expected, path, get_value(value.actual, path))
     return expected
+
+
+def _can_crawl(crawler: ResourceState, table: ResourceState) -> bool:
+    """Check the crawler's targets, because anyone who edits a table can also set `UPDATED_BY_CRAWLER`."""
+    database, name = (str(get_setting(table, path)).lower() for path in ("DatabaseName", "TableInput.Name"))
+    if targets := list_or_empty(get_setting(crawler, "Targets.CatalogTargets")):
+        return any(
+            str(target.get("DatabaseName")).lower() == database
+            and name in map(str.lower, list_or_empty(target.get("Tables")))
+            for target in targets
+        )
+    return str(get_setting(crawler, "DatabaseName")).lower() == database
 
 
 def _can_change_columns(crawler: ResourceState, before: Any, after: Any) -> bool:
