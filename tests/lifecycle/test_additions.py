@@ -177,6 +177,19 @@ def test_ten_thousand_children_give_one_small_finding(
     assert list_paths(sandbox) == ["Subscriptions.*"]
 
 
+def test_summary_is_critical_if_one_method_is_public(sandbox: Sandbox) -> None:
+    _, parent, properties = add(sandbox, "rest_resource")
+    client, api = sandbox.client("apigateway"), properties["RestApiId"]
+    for name in "abcdefg":
+        resource = client.create_resource(restApiId=api, parentId=parent, pathPart=name)["id"]
+        for verb in ("DELETE", "GET", "POST", "PUT"):
+            access = "NONE" if (name, verb) == ("g", "PUT") else "AWS_IAM"
+            client.put_method(restApiId=api, resourceId=resource, httpMethod=verb, authorizationType=access)
+    (change,) = (change for change in scan_parent(sandbox) if change.path == ("Methods", "*"))
+    assert change.severity
+    assert (change.severity.level, change.aws["Sample"][0][-2:]) == ("critical", "/g")
+
+
 def test_printed_paths_select_and_ignore_single_children(sandbox: Sandbox) -> None:
     add(sandbox, "metric_filter")
     for name in ("a.b", "c.d"):

@@ -219,6 +219,7 @@ def _build_settings(session: CommandSession, only: Sequence[str], options: dict[
         undeclared=options["undeclared"] or ("drift" if strict else "report"),
         # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
         strict=strict or options["accept"],
+        removes_additions=options["remove_undeclared"],
         only=ResourceSelector.parse(only),
     )
     if not (settings.strict or options["revert"]):

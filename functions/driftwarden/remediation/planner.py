@@ -23,7 +23,6 @@ from driftwarden.core.model import (
     Outcome,
     Path,
     Properties,
-    ResourceState,
 )
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation import preconditions
@@ -169,7 +168,7 @@ def plan_resource(
     recorded = tuple(change for change in finding.changes if change.path not in scan_result.snapshot_values)
     finding = replace(finding, changes=recorded)
     try:
-        return _ResourcePlanner(record, baseline, live, scanner, finding, physical_id).plan()
+        return _ResourcePlanner(scan_result, baseline, live, scanner, finding, physical_id).plan()
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
         fault = log_internal_error(
@@ -184,14 +183,14 @@ class _ResourcePlanner:
 
     def __init__(
         self,
-        record: ResourceState,
+        scan_result: ResourceScanResult,
         baseline: ResolvedBaseline,
         live: Properties,
         scanner: ResourceScanner,
         finding: Finding,
         physical_id: str,
     ) -> None:
-        self.record = record
+        self.record = record = scan_result.record
         self.baseline = baseline
         self.live = live
         self.context: ComparisonContext = scanner.context
@@ -199,6 +198,7 @@ class _ResourcePlanner:
         self.finding = finding
         self.physical_id = physical_id
         self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
+        self.ignored |= scan_result.duplicate_paths
         comparison = compare(record, replace_masks_with_unknown(baseline.values), live, self.context)
         self.changes = tuple(change for change in comparison.changes if not self._is_ignored(change.path))
         self.undeclared_paths = {change.path for change in comparison.undeclared}

@@ -29,7 +29,7 @@ from driftwarden.core.model import (
     UnreturnedProperty,
 )
 from driftwarden.resources.spec.children import Child, ChildCollection
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 
@@ -40,6 +40,8 @@ MAX_ADDITIONS: Final = 25
 SUMMARY: Final = "*"
 """The second path segment of a summary."""
 _SAMPLE_SIZE: Final = 10
+_MAX_DESCRIBED: Final = 300
+"""The most children whose details are read to rate one summary."""
 _DELETED: Final = Severity(
     level=SeverityLevel.MEDIUM, reason="An accepted addition was deleted", rule="ADD-DELETED"
 )
@@ -96,6 +98,16 @@ class AdditionScan:
                 self.failures[collection.name] = (
                     f"unexpected response ({summary}); report a bug if this persists."
                 )
+
+    def find_duplicates(self, collections: Sequence[ChildCollection]) -> frozenset[Path]:
+        """Return the parent's inline lists that lack no expected element, so differ only by additions."""
+        expected = {**self.read.properties, **self._baseline.values}
+        return frozenset(
+            (name,)
+            for collection in collections
+            if (name := collection.inline_list)
+            and all(item in self.read.get(f"live.{name}", []) for item in list_or_empty(expected.get(name)))
+        )
 
     def apply(self, finding: Finding, *, as_drift: bool) -> Finding:
         """Return the parent's finding with the additions. A change to an accepted one is always drift."""
@@ -205,26 +217,32 @@ class AdditionScan:
             suffix = f"~{seen[identity]}" if seen[identity] > 1 else ""
             yield ((collection.name, identity + suffix) if identity else (collection.name,)), child
 
-    def _build_addition(self, collection: ChildCollection, path: Path, child: Child) -> Addition:
-        is_complete = True
+    def _describe(self, collection: ChildCollection, child: Child) -> Child | None:
+        """Return the child with its details, or record the failure and return None."""
         try:
-            child = {**child, **collection.describe(child, self.read)} if collection.describe else child
+            return {**child, **collection.describe(child, self.read)} if collection.describe else child
         except ReadError as error:
-            self.failures[collection.name], is_complete = str(error), False
+            self.failures[collection.name] = str(error)
+            return None
+
+    def _build_addition(self, collection: ChildCollection, path: Path, child: Child) -> Addition:
+        described = self._describe(collection, child)
+        child = described or child
         change = Change(
             path=path,
             aws=self._redact(_get_definition(collection, child)),
             kind=ChangeKind.ADDITION,
             severity=self._classify(collection, child),
         )
-        return Addition(collection=collection, change=change, child=child if is_complete else None)
+        return Addition(collection=collection, change=change, child=described)
 
     def _summarize(self, collection: ChildCollection, children: Sequence[Child]) -> Addition:
         """Report many children as their count, the most severe ones and a digest that reveals any change."""
-        ranked = sorted(
-            children,
-            key=lambda child: (self._classify(collection, child).level.rank, collection.identify(child)),
+        rated = sorted(
+            zip(self._classify_all(collection, children), children, strict=True),
+            key=lambda pair: (pair[0].level.rank, collection.identify(pair[1])),
         )
+        ranked = [child for _, child in rated]
         definitions = json.dumps([_get_definition(collection, child) for child in ranked], sort_keys=True)
         summary = {
             "Count": len(ranked),
@@ -235,9 +253,18 @@ class AdditionScan:
             path=(collection.name, SUMMARY),
             aws=summary,
             kind=ChangeKind.ADDITION,
-            severity=self._classify(collection, ranked[0]),
+            severity=rated[0][0],
         )
         return Addition(collection=collection, change=change)
+
+    def _classify_all(self, collection: ChildCollection, children: Sequence[Child]) -> Iterator[Severity]:
+        """Rate each child of a summary. Details are read until one is critical or a request fails."""
+        budget = _MAX_DESCRIBED if collection.rated_by_details else 0
+        for child in children:
+            described = self._describe(collection, child) if budget else None
+            severity = self._classify(collection, described or child)
+            budget = budget - 1 if described and severity.level is not SeverityLevel.CRITICAL else 0
+            yield severity
 
     def _classify(self, collection: ChildCollection, child: Child) -> Severity:
         # Imported lazily because most scans find no addition.

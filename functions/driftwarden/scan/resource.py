@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeAlias
 
@@ -17,6 +17,7 @@ from driftwarden.core.errors import log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     UNKNOWN,
+    Change,
     DeletedResource,
     Finding,
     LiveResource,
@@ -66,6 +67,8 @@ class ResourceScanResult:
     children: AdditionScan | None = field(default=None, repr=False)
     snapshot_values: Mapping[Path, Any] = field(default_factory=dict, repr=False)
     """The live values, with secrets hashed, of the changes that only a snapshot can compare."""
+    duplicate_paths: frozenset[Path] = frozenset()
+    """Lists whose changes the finding omits, because it reports the same elements as additions."""
     used_prefetch: bool = False
     """Whether the result relies on prefetched or inferred responses."""
 
@@ -85,8 +88,7 @@ class ResourceScanResult:
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    `undeclared` sets how to treat values added outside the template. With `strict`, template mismatches
-    count as drift.
+    See `ScanSettings` for `undeclared`, `strict` and `removes_additions`.
     """
 
     state: StackState
@@ -95,6 +97,7 @@ class ResourceScanner:
     context: ComparisonContext
     undeclared: UndeclaredMode
     strict: bool = False
+    removes_additions: bool = False
     account_listings: AccountListings = field(default_factory=AccountListings)
 
     def detect_drift(self, record: ResourceState, prefetched: PrefetchedResponses | None = None) -> Finding:
@@ -160,6 +163,8 @@ class ResourceScanner:
         children = AdditionScan(read, result.resolved_baseline, self.context)
         reported = {change.path[0] for change in (*result.finding.changes, *result.finding.appeared)}
         children.run([item for item in parent_type.children if item.unless_reported not in reported])
+        if self.undeclared == "drift" or self.removes_additions:
+            result = _drop_duplicates(result, children.find_duplicates(parent_type.children))
         finding = children.apply(result.finding, as_drift=self.undeclared == "drift")
         return replace(result, finding=finding, children=children)
 
@@ -195,11 +200,10 @@ class ResourceScanner:
             live, comparison = filled, self.compare(record, resolved.values, filled)
         changes = mask_changes(expected.mark_mismatches(comparison.changes), resolved, record)
         cause, reason = _explain_incomplete(resolved, live, read_context)
-        no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
         finding = Finding(
             logical_id=record.logical_id,
             resource_type=record.resource_type,
-            outcome=Outcome.DRIFTED if changes else no_drift_outcome,
+            outcome=_get_outcome(changes, cause),
             changes=changes,
             cause=cause,
             reason=reason,
@@ -219,6 +223,19 @@ class ResourceScanner:
         if self.undeclared == "drift":
             return ComparisonResult(changes=(*comparison.changes, *comparison.undeclared))
         return comparison if self.undeclared == "report" else ComparisonResult(changes=comparison.changes)
+
+
+def _drop_duplicates(result: ResourceScanResult, paths: frozenset[Path]) -> ResourceScanResult:
+    finding = result.finding
+    changes = tuple(change for change in finding.changes if change.path not in paths)
+    finding = replace(finding, changes=changes, outcome=_get_outcome(changes, finding.cause))
+    return replace(result, finding=finding, duplicate_paths=paths)
+
+
+def _get_outcome(changes: Sequence[Change], cause: NotComparedCause | None) -> Outcome:
+    if changes:
+        return Outcome.DRIFTED
+    return Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
 
 
 def _explain_incomplete(

@@ -47,12 +47,14 @@ class ScanSettings:
     Attributes:
         undeclared: How to treat values added outside the template.
         strict: Whether template mismatches count as drift.
+        removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
         compare_snapshot: Adds changes since the previous snapshot.
         ignore: Rules that suppress changes or override their severity.
     """
 
     undeclared: UndeclaredMode = "report"
     strict: bool = False
+    removes_additions: bool = False
     compare_snapshot: SnapshotComparer | None = None
     ignore: tuple[FileRule, ...] = ()
     only: ResourceSelector = field(default_factory=ResourceSelector)
@@ -301,7 +303,7 @@ def create_resource_scanner(
         clients: Clients for the stack's account.
         resolver: Resolves dynamic references in the baseline.
         rate_limiter: Shared with other scans in the same account.
-        settings: Only `undeclared` and `strict` are used.
+        settings: Only `undeclared`, `strict` and `removes_additions` are used.
         scheduler: Runs concurrent reads. Defaults to a new one.
     """
     region = state.ref.region
@@ -321,6 +323,7 @@ def create_resource_scanner(
         ),
         undeclared=settings.undeclared,
         strict=settings.strict,
+        removes_additions=settings.removes_additions,
     )
 
 

@@ -30,7 +30,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
-from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.secrets.redact import Redactor
 
 _DIGEST_LENGTH: Final = 6
@@ -150,7 +150,9 @@ class ScanEvidence:
         return self._compare_expectations(finding, finding.expectation or now, now)
 
     def _is_ignored(self, finding: TrackedFinding) -> bool:
-        return any(_overlaps(finding.path, other) for other in self._ignored[finding.logical_id])
+        return any(
+            _is_related(finding.type, finding.path, other) for other in self._ignored[finding.logical_id]
+        )
 
     def _is_absent(self, finding: TrackedFinding) -> bool:
         """Return whether the path was compared, and nothing around or inside it differs or is masked."""
@@ -158,7 +160,7 @@ class ScanEvidence:
         if self.inputs.lacks_acceptances and finding.expectation and finding.expectation.accepted:
             return False
         return self.was_compared(name, path) and not any(
-            _overlaps(path, other) for other in self._unproven[name]
+            _is_related(finding.type, path, other) for other in self._unproven[name]
         )
 
     def _compare_expectations(
@@ -232,7 +234,19 @@ def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:
 
 
 def _find_acceptances(record: ResourceState, path: str) -> list[Acceptance]:
-    return [item for item in record.acceptances if _overlaps(path, format_path(item.path))]
+    return [
+        item for item in record.acceptances if _is_related(record.resource_type, path, format_path(item.path))
+    ]
+
+
+def _is_related(resource_type: str, path: str, other: str) -> bool:
+    """Return whether two paths overlap, or are a property and a child collection with the same content."""
+    parent, names = find_parent_type(resource_type), {path.partition(".")[0], other.partition(".")[0]}
+    return _overlaps(path, other) or any(
+        names == {collection.name, collection.unless_reported}
+        for collection in (parent.children if parent else ())
+        if collection.unless_reported
+    )
 
 
 def _overlaps(path: str, other: str) -> bool:

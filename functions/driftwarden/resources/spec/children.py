@@ -109,11 +109,14 @@ class ChildCollection:
         identity: The field, or a function, that gives the second path segment. It must not be a credential.
             Empty if a parent has at most one such child.
         describe: Returns fields that the listing lacks. It is called only for additions.
+        rated_by_details: Whether `describe` can make an addition critical, so that a summary needs it too.
         omit: Fields left out of the reported definition because they change by themselves or are credentials.
         declared_by: The resource types that declare such a child.
         is_implicit: Whether AWS or the parent's own properties created the child, or it is being deleted.
         unless_reported: A property of the parent that also holds these children. The collection is skipped
             while that property has a finding.
+        inline_list: A list property of the parent that also holds these children, but cannot be reverted.
+            Where additions count as drift, its added elements are reported only as additions.
         skip_reason: Given the parent's declared properties, returns why implicit children cannot be told from
             additions, or an empty string. The parent is then reported as partly compared.
         created_by: The operation that adds a child. It identifies CloudTrail events and the calls of CDK's
@@ -131,10 +134,12 @@ class ChildCollection:
     account_listing: AccountListing | None = None
     identity: str | Callable[[Child], str] = ""
     describe: Callable[[Child, ChildRead], Child] | None = None
+    rated_by_details: bool = False
     omit: tuple[str, ...] = ()
     declared_by: tuple[DeclaredBy, ...] = ()
     is_implicit: Callable[[Child, ChildRead], bool] | None = None
     unless_reported: str = ""
+    inline_list: str = ""
     skip_reason: Callable[[Properties], str] | None = None
     created_by: str
     level: SeverityLevel = SeverityLevel.MEDIUM

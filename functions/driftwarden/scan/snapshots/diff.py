@@ -208,11 +208,15 @@ def _record_scan(
         for change in result.finding.differences
         if change.kind is ChangeKind.PROPERTY or change.seen_as_drift
     ]
-    values = _read_values(result, encoder.record)
+    values, trusted = _read_values(result, encoder.record), snapshot.values
     for path in changed:
+        # A value that was once expected, such as another stack's policy, can become a finding unchanged.
+        stored = get_value(trusted, path)
+        if stored is not ABSENT and stored == get_value(encoder.encode(select_paths(values, [path])), path):
+            trusted = replace_value(trusted, path, ABSENT)
         values = replace_value(values, path, ABSENT)
-    if values != snapshot.values:
-        values = _merge_values(encoder.encode(values) or {}, snapshot.values)
+    if values != trusted:
+        values = _merge_values(encoder.encode(values) or {}, trusted)
     return snapshot.model_copy(
         update={"values": values, "changed_paths": tuple(changed), "deployment": deployment}
     )

@@ -279,6 +279,7 @@ _TOPIC_CHILDREN = (
             ),
         ),
         is_implicit=_is_inline_subscription,
+        inline_list="Subscription",
         created_by="Subscribe",
         level=SeverityLevel.HIGH,
         effect="An added subscription receives the topic's messages",
