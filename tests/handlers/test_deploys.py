@@ -168,6 +168,19 @@ def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
     assert "battery" not in "".join((output, accepted, *map(harness.body, harness.stored())))
 
 
+def test_history_digests_do_not_depend_on_a_short_password(harness: Any, queue: ShopStack) -> None:
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"password": "other"})
+    expectations = []
+    for password in ("abc12", "abc13"):
+        for side in ("properties", "observedProperties"):
+            queue.rows["Orders"][side]["Tags"] = [{"Key": "password", "Value": password}]
+        queue.write_state()
+        queue.scan()
+        (finding,) = harness.report("findings/123456789012/us-east-1/Shop.json")["findings"]
+        expectations.append(finding["expectation"])
+    assert expectations[0] == expectations[1]
+
+
 def test_cli_finds_the_deployment_or_says_that_there_is_none(
     queue: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -445,3 +445,28 @@ def test_custom_resource_of_any_type_counts_in_the_region_that_it_calls(sandbox:
         properties = {"Create": json.dumps({**call, "region": region})}
         deploy_other_stack(sandbox, ("Custom::Filter", "id", properties), region="eu-west-3")
         assert len(list_paths(sandbox)) == count
+
+
+def test_custom_resource_that_calls_another_account_explains_nothing(sandbox: Sandbox) -> None:
+    add(sandbox, "metric_filter")
+    call = {"action": "putMetricFilter", "parameters": {"logGroupName": GROUP, "filterName": "errors"}}
+    for account, count in ((ACCOUNT, 0), (OTHER_ACCOUNT, 1)):
+        properties = {
+            "ServiceToken": arn("lambda", "function:provider"),
+            "Create": json.dumps({**call, "assumedRoleArn": f"arn:aws:iam::{account}:role/deploy"}),
+        }
+        deploy_other_stack(sandbox, ("Custom::AWS", "id", properties))
+        assert len(list_paths(sandbox)) == count
+
+
+def test_webhook_of_another_stack_is_quiet_but_hides_no_other_token(sandbox: Sandbox) -> None:
+    deploy_parent(sandbox, CASES["subscription"])
+    url = "https://example.com/in/0f3a9c1b77de0f3a9c1b77de"
+    declared = {"TopicArn": sandbox.state.records["Parent"].physical_id, "Protocol": "https", "Endpoint": url}
+    subscription = sandbox.client("sns").subscribe(**declared)["SubscriptionArn"]
+    deploy_other_stack(sandbox, ("SNS::Subscription", "pending confirmation", declared))
+    assert list_paths(sandbox) == []
+    sandbox.client("sns").subscribe(**{**declared, "Endpoint": url + "00"})
+    assert list_paths(sandbox)
+    deploy_other_stack(sandbox, ("SNS::Subscription", subscription, declared))
+    assert len(list_paths(sandbox)) == 1

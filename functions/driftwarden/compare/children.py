@@ -51,10 +51,10 @@ def find_declarations(
             for key in (_list_keys(declaration, record) if collection.identity else [""])
         }
         if by_key:
-            owners = [
-                owner or by_key.get(collection.identify(child, declaration.child_key))
-                for owner, child in zip(owners, children, strict=True)
-            ]
+            keys = [collection.identify(child, declaration.child_key) for child in children]
+            owners = [owner or by_key.get(key) for owner, key in zip(owners, keys, strict=True)]
+            if declaration.parent:
+                _assign_masked_owners(by_key, keys, owners)
     for call in find_sdk_calls(resources, collection.created_by):
         is_in_scope = call.region in ("", region) or parent.resource_type.startswith(_GLOBALLY_NAMED)
         if is_in_scope and _names_parent(iter_strings(call.request), names, region):
@@ -63,6 +63,17 @@ def find_declarations(
                 for owner, child in zip(owners, children, strict=True)
             ]
     return owners
+
+
+def _assign_masked_owners(
+    by_key: Mapping[str, ResourceState], keys: Sequence[str], owners: list[ResourceState | None]
+) -> None:
+    """Give a declaration with a masked key, such as a webhook URL, the only child that it can describe."""
+    for pattern, record in by_key.items():
+        if _MASKED.search(pattern) and record not in owners:
+            matches = [i for i, key in enumerate(keys) if not owners[i] and matches_accepted(pattern, key)]
+            if len(matches) == 1:
+                owners[matches[0]] = record
 
 
 def list_parent_names(parent: ResourceState) -> set[str]:

@@ -31,6 +31,8 @@ from driftwarden.reports.history.model import (
     TrackedFinding,
 )
 from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.secrets import MASK
+from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.redact import Redactor
 
 _DIGEST_LENGTH: Final = 6
@@ -124,7 +126,7 @@ class ScanEvidence:
             declared=self._digest(declared),
             entries={key: entries.get(key, "") for key in map(self._digest, keys)},
             attachments=self._digest(self._find_attachments(record, path) if can_be_attached else ABSENT),
-            captured=self._digest(_get_value(record.observed, path)),
+            captured=self._digest(_get_masked_value(record, record.observed or {}, path)),
             accepted=self._digest(repr(found) if (found := _find_acceptances(record, path)) else ABSENT),
             snapshot=self.document.snapshot_id,
             ignores_undeclared=self.inputs.ignores_undeclared,
@@ -189,7 +191,7 @@ class ScanEvidence:
 
     def _digest_entries(self, logical_id: str, path: str) -> dict[str, str]:
         record = self.inputs.records.get(logical_id)
-        entries = index_entries(_get_value(record.properties, path)) if record else {}
+        entries = index_entries(_get_masked_value(record, record.properties, path)) if record else {}
         return {self._digest(key): self._digest(entry) for key, entry in entries.items()}
 
     def _find_attachments(self, record: ResourceState, path: str) -> Any:
@@ -260,7 +262,7 @@ def _contains(parent: str, path: str) -> bool:
 
 def _get_declared(record: ResourceState, path: str) -> Any:
     """Return the template's value at a path, or what it derives from, such as `Code` for `CodeSha256`."""
-    if (value := _get_value(record.properties, path)) is not ABSENT:
+    if (value := _get_masked_value(record, record.properties, path)) is not ABSENT:
         return value
     spec = get_declaration(record.resource_type)
     return {
@@ -269,6 +271,12 @@ def _get_declared(record: ResourceState, path: str) -> Any:
         for source in sources
         if _contains(name, path) and source in record.properties
     } or ABSENT
+
+
+def _get_masked_value(record: ResourceState, values: Mapping[str, Any], path: str) -> Any:
+    """Mask credentials by name: the redactor skips short ones, which a digest would reveal to guessing."""
+    relevant = {name: value for name, value in values.items() if _contains(name, path)}
+    return _get_value(mask_credentials(relevant, (), record.resource_type, lambda _: MASK), path)
 
 
 def _get_value(value: Any, path: str) -> Any:

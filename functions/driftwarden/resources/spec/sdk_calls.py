@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -30,14 +31,21 @@ def get_lookup_type(record: ResourceState) -> str:
 
 
 def find_sdk_calls(stack: SiblingLookup, operation: str) -> Iterator[SdkCall]:
-    """Yield the calls of one API operation, such as `PutRolePolicy`."""
+    """Yield the calls of one API operation, such as `PutRolePolicy`, in the stack's own account."""
     for record in stack.find_by_type(SDK_CALL_TYPE):
         stack_region = record.stack.region if isinstance(record, ForeignResource) else ""
         for call in _parse_calls(record):
+            if _calls_other_account(record, call):
+                continue
             if str(call["action"]).removesuffix("Command").lower() == operation.lower():
                 yield SdkCall(
                     record=record, request=call["parameters"], region=call.get("region") or stack_region
                 )
+
+
+def _calls_other_account(record: ResourceState, call: Mapping[str, Any]) -> bool:
+    arns = f"{record.properties.get('ServiceToken')} {call.get('assumedRoleArn')}"
+    return len(set(re.findall(r":(\d{12}):", arns))) > 1
 
 
 def _parse_calls(record: ResourceState) -> Iterator[Mapping[str, Any]]:
