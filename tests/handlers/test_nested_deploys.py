@@ -77,6 +77,13 @@ def test_deploy_resets_only_the_object_that_it_changes(deploy: Deploy) -> None:
     assert deploy(kind, build(new), live).keys() == {"App.DistributionConfig.HttpVersion"}
 
 
+def test_entry_that_aws_derives_from_a_deployed_one_is_quiet(deploy: Deploy) -> None:
+    for url in ("https://old.example.com", "https://new.example.com"):
+        template = {"ProviderDetails": {"MetadataURL": url}}
+        live = {"ProviderDetails": {"MetadataURL": url, "SSORedirectBindingURI": f"{url}/sso"}}
+        assert not deploy("Cognito::UserPoolIdentityProvider", template, live)
+
+
 def test_accepted_tag_is_expected_until_the_template_changes_that_tag(deploy: Deploy) -> None:
     assert deploy("SQS::Queue", tags(a="1"), tags(a="hand", b="hand"))
     assert drift("--accept", "-y").status == 0

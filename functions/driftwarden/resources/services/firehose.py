@@ -131,6 +131,8 @@ _PROCESSOR_PARAMETERS: Final = Prop(
 
 DELIVERY_STREAM = ResourceType(
     name="AWS::KinesisFirehose::DeliveryStream",
+    # Format conversion raises the default buffer size.
+    reset_whole=("ExtendedS3DestinationConfiguration",),
     service="firehose",
     not_found_codes=("ResourceNotFoundException",),
     calls=(

@@ -242,6 +242,7 @@ class ResourceType:
         properties: Declarations by property name or dotted path, sorted.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
         derived_from: For an undeclared property, the properties whose deployment also changes it.
+        reset_whole: Properties in which AWS derives some parts from others, so a deploy resets all parts.
         to_capture_format: By property, converts `(declared, captured)` to the form that cdkd captures.
         uncaptured: Removable properties that cdkd's reader never captures. If one is declared and AWS lacks
             it, that is drift. For other properties it is a template mismatch.
@@ -269,6 +270,7 @@ class ResourceType:
     properties: Mapping[str, Prop] = field(default_factory=dict)
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    reset_whole: tuple[str, ...] = ()
     to_capture_format: Mapping[str, Callable[[Any, Any], Any]] = field(default_factory=dict)
     uncaptured: tuple[str, ...] = ()
     implied: Mapping[str, Any] = field(default_factory=dict)

@@ -95,8 +95,9 @@ class DeploymentChange:
         aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
         self._reset = redeclared | derived | aliases
         self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}
-        self._partly_reset = {name for name in redeclared - derived if _hash([name]) in new.parts}
         spec = get_declaration(record.resource_type)
+        whole = derived.union(spec.reset_whole if spec else ())
+        self._partly_reset = {name for name in redeclared - whole if _hash([name]) in new.parts}
         # The deploy wrote these values, so they end even a finding that is open.
         self._rewritten = (old.declarations.keys() - new.declarations.keys()) | (
             derived & set(spec.non_schema_fields if spec else ())

@@ -54,6 +54,8 @@ def _resolve_encryption_certificate(value: ControlledValue) -> Any:
 
 USER_POOL_IDENTITY_PROVIDER = ResourceType(
     name="AWS::Cognito::UserPoolIdentityProvider",
+    # Cognito adds the endpoints that it finds in the metadata.
+    reset_whole=("ProviderDetails",),
     properties={
         "AttributeMapping": Prop(initial_value=UNKNOWN, evidence=RECORDED),
         "ProviderDetails": Prop(controlled_by=_resolve_encryption_certificate, evidence=BUG_REPORT),

@@ -61,6 +61,8 @@ def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
 
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
+    # Changing a rule applies the current default minimum object size for transitions.
+    reset_whole=("LifecycleConfiguration",),
     console_page="s3/buckets/{id}",
     restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     service="s3",
