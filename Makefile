@@ -27,9 +27,9 @@ ARGS ?=
 # Always cache byte code. Otherwise every test process compiles all of its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-# The test paths in ARGS, and those of them that need the emulator or the CDK.
+# The test paths in ARGS, and those of them that need the emulator, the CDK or the IAM simulator.
 TEST_PATHS = $(filter tests/%,$(ARGS))
-NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra%,$(TEST_PATHS)),all)
+NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
 
 .PHONY: help setup demo test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas lock clean
 
@@ -86,7 +86,7 @@ demo: setup
 test: $(if $(NEEDS_FULL_SETUP),setup,.venv/.stamp)
 	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks $(ARGS)
 
-check: .venv/.stamp
+check: .tools/.stamp
 	@$(PY) .ci/check_changes.py $(ARGS)
 
 lint: types style
