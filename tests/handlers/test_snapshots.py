@@ -220,7 +220,6 @@ class TestUnavailableData:
         assert "were not compared with the snapshot" in report["report"]["warnings"][0]
         assert get_finding_states(report) == {"Worker.CodeSha256": "unknown"}
         assert harness.alerts() == []
-        monkeypatch.undo()
 
     def test_unread_resource_keeps_its_snapshot(
         self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
