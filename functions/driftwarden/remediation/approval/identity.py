@@ -186,7 +186,7 @@ def look_up_execution_caller(clients: Clients, execution: str, started: datetime
         ) from error
     if user_identity is None:
         raise IdentityUnknown(
-            f"CloudTrail has no StartExecution event for {execution} yet. The revert cannot run without it."
+            f"CloudTrail has no StartExecution event for {execution} yet. Events can take minutes to appear."
         )
     return user_identity
 
@@ -205,7 +205,7 @@ def parse_identity(
     """
     arn = str(user_identity.get("arn") or user_identity.get("invokedBy") or "")
     if not arn:
-        raise IdentityUnknown("The CloudTrail event does not identify the caller. The revert cannot run.")
+        raise IdentityUnknown("The CloudTrail event does not identify the caller.")
     context = user_identity.get("sessionContext") or {}
     issuer = context.get("sessionIssuer") or {}
     match user_identity.get("type"):
