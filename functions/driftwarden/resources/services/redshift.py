@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import Controller, accept_if, get_setting
+from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import refers_to
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
@@ -12,20 +12,22 @@ from driftwarden.resources.spec.types import Prop, ResourceType
 
 def _accept_scheduled_resize(name: str) -> Controller:
     """Build a rule that accepts the values to which enabled scheduled actions resize the cluster."""
-    return accept_if(
-        lambda value: (
-            str(value.actual) != str(value.expected)
-            and any(
-                refers_to(
-                    get_path(action.properties, "TargetAction.ResizeCluster.ClusterIdentifier"), value.record
-                )
-                and str(get_path(action.properties, f"TargetAction.ResizeCluster.{name}"))
-                == str(value.actual)
-                and str(action.properties.get("Enable")).lower() != "false"
-                for action in value.all_stacks.find_by_type("AWS::Redshift::ScheduledAction")
-            )
+
+    def is_scheduled(value: ControlledValue) -> bool:
+        if str(value.actual) == str(value.expected):
+            return False  # Looking up other stacks reads the state bucket.
+        resizes = (
+            get_path(action.properties, "TargetAction.ResizeCluster")
+            for action in value.all_stacks.find_by_type("AWS::Redshift::ScheduledAction")
+            if str(action.properties.get("Enable")).lower() != "false"
         )
-    )
+        return any(
+            refers_to(get_path(resize, "ClusterIdentifier"), value.record)
+            and str(get_path(resize, name)) == str(value.actual)
+            for resize in resizes
+        )
+
+    return accept_if(is_scheduled)
 
 
 CLUSTER = ResourceType(
