@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
-from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed, StateNotFound
+from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
 from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
@@ -147,7 +147,7 @@ class ScanRunner:
 
     def _get_stack_clients(self, raw: object, document: ScanReport) -> Clients | None:
         """Return clients for the stack's account, if the scan succeeded or found the state missing."""
-        if document.error and document.error.error_class == StateNotFound.__name__:
+        if document.is_state_missing:
             return create_security_hub_clients(parse_event(raw, self._environment), self._clients)
         return self._attributor.clients if self._attributor else None
 

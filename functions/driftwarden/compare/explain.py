@@ -15,7 +15,7 @@ from typing import Any, Final, ParamSpec
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, UNKNOWN, Change, Path
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.types import Prop
@@ -108,7 +108,7 @@ def explain_differences(
         ancestor_matches = [
             entry for entry in matches if path[: len(entry[0].path)] == entry[0].path and entry[0].path
         ]
-        if any(path[: len(entry)] == entry or entry[: len(path)] == path for entry in reported):
+        if overlaps(path, reported):
             context = _get_context(type_name, path)
             undeclared = get_value(baseline, path) is ABSENT
             yield RuleTrace(

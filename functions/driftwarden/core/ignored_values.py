@@ -13,8 +13,6 @@ _NAME_FIELDS: Final = ("Key", "key", "TagKey", "Name", "name", "Id", "id", "Sid"
 def keep_ignored(desired: Any, live: Any, path: Path, patterns: Iterable[Path]) -> Any:
     """Return `desired` with the live values at the nested paths that ignore rules match.
 
-    Either value may be ABSENT. A pattern selects list elements by name, by live position or with `*`.
-
     Args:
         desired: The value to write at `path`, or ABSENT.
         live: The live value at `path`, or ABSENT.

@@ -24,3 +24,9 @@ def list_changed_keys(old: Any, new: Any) -> list[str]:
     """Return the keys of the entries that were added, changed or removed."""
     before, after = index_entries(old), index_entries(new)
     return [key for key in before | after if before.get(key) != after.get(key)]
+
+
+def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
+    """Index a list of objects by `field`, skipping elements that lack it. Any other value gives `{}`."""
+    items = elements if isinstance(elements, list) else []
+    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}

@@ -62,9 +62,3 @@ def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
 def escape_pointer_token(name: str) -> str:
     """Escape one segment of a JSON pointer (RFC 6901, section 3)."""
     return name.replace("~", "~0").replace("/", "~1")
-
-
-def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
-    """Index a list of objects by `field`, skipping elements that lack it. Any other value gives `{}`."""
-    items = elements if isinstance(elements, list) else []
-    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}

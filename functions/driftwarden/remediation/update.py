@@ -20,8 +20,8 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.errors import UpdateFailed, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, Properties, ResourceState
-from driftwarden.core.property_paths import index_by
 from driftwarden.remediation.desired import format_placeholder_refusal
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action

@@ -13,6 +13,7 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.errors import StateNotFound
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import JsonModel, Timestamp
 from driftwarden.core.model import (
@@ -320,6 +321,11 @@ class ScanReport(JsonModel):
     def is_partial(self) -> bool:
         """Whether the scan was limited to selected resources."""
         return bool(self.scanned_resources)
+
+    @property
+    def is_state_missing(self) -> bool:
+        """Whether the scan failed because the stack has no state file."""
+        return self.error is not None and self.error.error_class == StateNotFound.__name__
 
     def add_notices(self, notices: Iterable[Notice]) -> "ScanReport":
         """Return the report with the notices appended, without duplicates."""

@@ -20,7 +20,7 @@ from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import escape_pointer_token
 from driftwarden.resources.schema import SchemaPath, get_schema
-from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.converters import tag_list, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.resources.spec.types import Call, CustomWrite, ResourceType, Write
@@ -98,7 +98,7 @@ def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
 
 
 def _find_identifier_part(update: ResourceUpdate, name: str) -> Any:
-    response_values = (update.get(f"main.{api_name}") for api_name in (name, f"{name[0].lower()}{name[1:]}"))
+    response_values = (update.get(f"main.{api_name}") for api_name in (name, to_camel_case(name)))
     sources = (update.live, update.read_context.properties, update.record.attributes)
     candidates = (*(source.get(name, ABSENT) for source in sources), *response_values)
     return next((found for found in candidates if isinstance(found, str) and found), ABSENT)

@@ -30,6 +30,7 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
+from driftwarden.core.property_paths import is_within
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expected import ExpectedStateBuilder
@@ -248,9 +249,7 @@ def _explain_incomplete(
         names = ", ".join(sorted(map(format_path, context.unmodeled_paths)))
         reasons.append(f"the installed botocore cannot read {names}; upgrade boto3 and botocore")
     withheld = [
-        path
-        for path in _find_unknown_paths(live, ())
-        if not any(path[: len(prefix)] == prefix for prefix in context.unmodeled_paths)
+        path for path in _find_unknown_paths(live, ()) if not is_within(path, context.unmodeled_paths)
     ]
     if withheld:
         cause = NotComparedCause.REFUSED

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_STATE, format_cli_command
-from driftwarden.core.errors import StateNotFound
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.model import NotComparedCause
 from driftwarden.reports.document import Notice, ScanReport
@@ -74,10 +73,9 @@ def list_next_steps(document: ScanReport) -> list[str]:
     """List the recommended actions, most useful first. A Driftwarden command always ends its step."""
     view = ReportView.from_scan_report(document)
     if view is None:
-        lacks_state = document.error and document.error.error_class == StateNotFound.__name__
         return [
             "Fix the error shown above.",
-            *([_STOP_WATCHING] if lacks_state else []),
+            *([_STOP_WATCHING] if document.is_state_missing else []),
             f"For details, search the scanner's log for {document.scan_id}.",
             str(_build_rescan_step(document)),
         ]

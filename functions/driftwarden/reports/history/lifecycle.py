@@ -11,7 +11,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Final
 
-from driftwarden.core.errors import StateNotFound
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SeverityLevel
@@ -111,7 +110,7 @@ def close_if_destroyed(history: FindingHistory) -> FindingHistory:
 def _is_destroyed(history: FindingHistory, document: ScanReport) -> bool:
     """Return whether the state was deleted from its last known key. A wrong name or prefix does not count."""
     error = document.error
-    if error and error.error_class == StateNotFound.__name__:
+    if error and document.is_state_missing:
         return bool(history.state_uri) and history.state_uri in error.message
     return document.destroyed
 

@@ -153,7 +153,7 @@ def pick(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFu
 
 def pick_camel(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFunction:
     """Build a `pick` converter for an API whose fields are the camelCase forms of `names`."""
-    return pick(**{name: f"{name[0].lower()}{name[1:]}" for name in names}, **renamed)
+    return pick(**{name: to_camel_case(name) for name in names}, **renamed)
 
 
 def map_items(convert: ConvertFunction) -> ConvertFunction:
@@ -205,6 +205,11 @@ def rename_fields(names: Mapping[str, str]) -> Converter:
         read=lambda value: {names.get(k, k): v for k, v in value.items() if k not in api_names},
         write=lambda value: {api_names.get(k, k): v for k, v in value.items()},
     )
+
+
+def to_camel_case(name: str) -> str:
+    """Lowercase the first letter of a PascalCase name."""
+    return name[0].lower() + name[1:]
 
 
 def recase_keys(upper: bool, verbatim: frozenset[str] = frozenset()) -> ConvertFunction:

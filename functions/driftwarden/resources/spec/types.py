@@ -25,6 +25,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.comparison import ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
+from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.warnings import RevertWarning
@@ -305,4 +306,4 @@ class ResourceType:
 
     def to_api_name(self, name: str) -> str:
         """Return a field name in the service's casing."""
-        return f"{name[0].lower()}{name[1:]}" if self.camel_case_api else name
+        return to_camel_case(name) if self.camel_case_api else name

@@ -8,7 +8,14 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, ParentType, Removal
-from driftwarden.resources.spec.converters import capitalize_keys, pick, tag_list, tag_map, to_request_value
+from driftwarden.resources.spec.converters import (
+    capitalize_keys,
+    pick,
+    tag_list,
+    tag_map,
+    to_camel_case,
+    to_request_value,
+)
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
@@ -39,7 +46,7 @@ def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, An
     response = responses.get("/".join(_build_method_key(declared)), {})
     setting = {name: declared[name] for name in ("ResourcePath", "HttpMethod") if name in declared}
     for name in declared.keys() - setting.keys():
-        value = response.get(f"{name[0].lower()}{name[1:]}")
+        value = response.get(to_camel_case(name))
         if value is not None:
             setting[name] = value
     return setting
@@ -128,7 +135,7 @@ def _list_overrides(read: ChildRead) -> Iterator[Child]:
             yield {"path": key, **settings, "undo": {"op": "remove", "path": f"/{key}"}}
             continue
         for name, off in _SWITCHED_OFF.items():
-            field, path = name[0].lower() + name[1:], "/".join((key, *_SETTINGS[name]))
+            field, path = to_camel_case(name), "/".join((key, *_SETTINGS[name]))
             inherited = off if key == _ALL_METHODS else live.get(_ALL_METHODS, {}).get(field)
             if name not in entry and settings.get(field, off) not in (off, inherited):
                 undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}

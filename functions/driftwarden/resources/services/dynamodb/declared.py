@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
+from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
-from driftwarden.core.property_paths import index_by
 from driftwarden.resources.services.dynamodb.settings import (
     NOT_FOUND_CODES,
     convert_resource_policy,

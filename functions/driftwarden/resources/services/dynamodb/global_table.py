@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
-from driftwarden.core.property_paths import index_by
 from driftwarden.resources.services.dynamodb import changes, replicas
 from driftwarden.resources.services.dynamodb.capacity import (
     resolve_index_warm_throughput,

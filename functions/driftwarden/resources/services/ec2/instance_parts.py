@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.spec.converters import map_items, pick, pluck
+from driftwarden.resources.spec.converters import map_items, pick, pluck, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Call
@@ -94,7 +94,7 @@ def build_attribute_call(name: str, result_key: str) -> Call:
     """Declare a DescribeInstanceAttribute call that runs only if the template declares `name`."""
     return Call(
         "DescribeInstanceAttribute",
-        {"InstanceId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
+        {"InstanceId": "{id}", "Attribute": to_camel_case(name)},
         result_path=f"{name}.Value",
         result_key=result_key,
         detects_deletion=False,

@@ -12,7 +12,7 @@ from driftwarden.resources.services.ec2.tags import TAGS
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_attached
-from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list
+from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
@@ -25,7 +25,7 @@ _VPC_NOT_FOUND_CODES = ("InvalidVpcID.NotFound",)
 def _build_attribute_call(name: str, result_key: str) -> Call:
     return Call(
         "DescribeVpcAttribute",
-        {"VpcId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
+        {"VpcId": "{id}", "Attribute": to_camel_case(name)},
         result_path=f"{name}.Value",
         result_key=result_key,
         not_configured_codes=_VPC_NOT_FOUND_CODES,
