@@ -95,23 +95,32 @@ class Finding:
 
 
 class GapCause(StrEnum):
-    """Why a path was not compared."""
+    """Why a path was not compared. Reports store it, so a new value needs a new schema version."""
 
     MASKED = "masked"
     """The state has a mask in place of a NoEcho value."""
     UNRETURNED = "unreturned"
-    """No read returns the value."""
+    """No read returns the live or the expected value. The reason says which, and why."""
     UNLISTED = "unlisted"
     """A request for a child collection failed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Gap:
-    """A path that was not compared, although the rest of the resource was."""
+    """A path that was not compared, although the rest of the resource was.
+
+    Attributes:
+        reason: What is missing. For a fixable gap, also the step that clears it.
+        fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
+            code 2 until it is acknowledged. Other gaps are only reported.
+        acknowledged_by: The ignore rule that covers a fixable gap, or "".
+    """
 
     path: Path
-    cause: GapCause
+    cause: GapCause = GapCause.UNRETURNED
     reason: str = ""
+    fixable: bool = False
+    acknowledged_by: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
