@@ -132,7 +132,8 @@ invoke: .venv/.stamp
 	@$(PY) scripts/invoke.py $(EVENT) $(ARGS)
 
 schemas: .venv/.stamp
-	@$(PY) scripts/generate_schemas.py
+	@$(PY) -m scripts.generate_schemas
+	@$(PY) -m tests.registry.field_coverage
 	@$(PY) scripts/generate_iam_arns.py
 	@$(PY) scripts/generate_config_reference.py
 	@$(PY) scripts/generate_type_reference.py

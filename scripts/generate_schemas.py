@@ -1,7 +1,7 @@
 """Extract property metadata from the CloudFormation registry schemas bundled with cfn-lint.
 
 `make schemas` runs this script to write `types.zip`. `driftwarden.resources.schema.store` describes the
-format.
+format. The previous file is an input too: it tells which properties are new.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 import cfnlint
+
+from scripts.schema_history import add_unread_fields, record_introduction_dates
 
 SOURCE = Path(cfnlint.__file__).parent / "data" / "schemas"
 TARGET = Path(__file__).resolve().parents[1] / "functions/driftwarden/resources/schema/types.zip"
@@ -282,22 +284,44 @@ def pack(entries: dict[str, Json]) -> bytes:
     """Return a zip file with one entry per type. `ZipInfo` has a fixed date, so it is reproducible."""
     buffer = BytesIO()
     with ZipFile(buffer, "w") as archive:
-        archive.comment = f"cfn-lint {metadata.version('cfn-lint')}".encode()
+        archive.comment = json.dumps(describe_source()).encode()
         for name, entry in entries.items():
             text = json.dumps(entry, separators=(",", ":"), sort_keys=True)
             archive.writestr(ZipInfo(name), text, ZIP_DEFLATED, 9)
     return buffer.getvalue()
 
 
+def describe_source() -> dict[str, str]:
+    timestamp = json.loads((SOURCE / "version.json").read_text())["schema_date"]
+    return {"source": f"cfn-lint {metadata.version('cfn-lint')}", "date": timestamp[:10]}
+
+
+def load_stored_entries() -> dict[str, Json]:
+    with ZipFile(TARGET) as archive:
+        return {name: json.loads(archive.read(name)) for name in archive.namelist()}
+
+
+def build_entries(stored: dict[str, Json]) -> dict[str, Json]:
+    """Extract every type, and date the properties that the stored entries lack."""
+    entries = {name: extract_type(schema) for name, schema in load_schemas().items()}
+    date = describe_source()["date"]
+    for name, entry in entries.items():
+        record_introduction_dates(entry, stored.get(name, {}), date)
+    return entries
+
+
 def is_up_to_date() -> bool:
     """Compare the entries of `TARGET`, because compressed bytes differ between zlib builds."""
     with ZipFile(TARGET) as archive:
-        stored = {name: json.loads(archive.read(name)) for name in archive.namelist()}
-    return stored == {name: extract_type(schema) for name, schema in load_schemas().items()}
+        comment = archive.comment
+    stored = load_stored_entries()
+    return comment == json.dumps(describe_source()).encode() and stored == build_entries(stored)
 
 
 def main() -> int:
-    entries = {name: extract_type(schema) for name, schema in load_schemas().items()}
+    stored = load_stored_entries()
+    entries = build_entries(stored)
+    add_unread_fields(entries, stored)
     data = pack(entries)
     TARGET.write_bytes(data)
     sys.stdout.write(f"{TARGET.name}: {len(entries)} types, {len(data):,} bytes\n")

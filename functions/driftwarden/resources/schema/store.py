@@ -1,11 +1,14 @@
 """Lazy loader for `types.zip`, which has one JSON entry per resource type, named after the type.
 
-A scan uses 10 to 30 of the 1,900 types, so entries are decompressed on demand.
+A scan uses 10 to 30 of the 1,900 types, so entries are decompressed on demand. The archive's comment is
+a JSON object with the source and date of the schemas.
 """
 
 from __future__ import annotations
 
 import threading
+from collections.abc import Sequence
+from datetime import date
 from functools import cache
 from importlib import resources
 from io import BytesIO
@@ -14,7 +17,7 @@ from zipfile import ZipFile
 
 import orjson
 
-from driftwarden.resources.schema.types import TypeSchema
+from driftwarden.resources.schema.types import SchemaPath, TypeSchema
 
 _read_lock = threading.Lock()
 """`ZipFile` counts its open entries without a lock."""
@@ -48,3 +51,51 @@ def get_schema(type_name: str) -> TypeSchema | None:
 def list_known_types() -> frozenset[str]:
     """Return the names of all resource types that have a bundled schema."""
     return frozenset(_open_archive().namelist())
+
+
+def get_schema_date() -> date:
+    """Return the day on which the bundled schemas were taken from the CloudFormation registry."""
+    return date.fromisoformat(orjson.loads(_open_archive().comment)["date"])
+
+
+def was_path_known(type_name: str, path: Sequence[str | int], schema_date: date | None) -> bool:
+    """Return whether the bundled schemas of an earlier date had a property path.
+
+    Args:
+        type_name: CloudFormation type, such as `AWS::S3::Bucket`.
+        path: Property names, map keys and list positions. A position may also be `*` or an element's key.
+        schema_date: A result of `get_schema_date`. None stands for the schemas of version 0.2.0.
+
+    Returns:
+        False if the path was introduced later, or if the current schemas lack it. The contents of maps and
+        of free-form documents count as known.
+    """
+    schema = get_schema(type_name)
+    if schema is None:
+        return False
+    shape = schema.root
+    for step in map(str, path):
+        if step in shape.properties:
+            introduced = shape.get_introduction_date(step)
+            if introduced and introduced > (schema_date or date.min):
+                return False
+        elif "items" in shape.node:
+            shape = shape.element
+            continue
+        elif shape.properties:
+            return False
+        shape = shape.get_field(step)
+    return True
+
+
+def list_unread_paths(type_name: str) -> tuple[SchemaPath, ...]:
+    """Return the paths that a refresh added to a type's schema and that its service reader does not read.
+
+    A path includes everything below it. The list does not apply to reads through Cloud Control.
+    """
+    return tuple(tuple(path.split(".")) for path in _load_unread().get(type_name, ()))
+
+
+@cache
+def _load_unread() -> dict[str, list[str]]:
+    return dict(orjson.loads(resources.files(__package__).joinpath("unread.json").read_bytes()))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import date
 from typing import Any
 
 SchemaPath = tuple[str, ...]
@@ -96,6 +97,11 @@ class Shape:
         found: Mapping[str, Any] = self.node.get("properties", _EMPTY)
         return found
 
+    def get_introduction_date(self, name: str) -> date | None:
+        """Return the date of the first bundled schemas with the property `name`. None if all had it."""
+        text = self.node.get("since", _EMPTY).get(name)
+        return date.fromisoformat(text) if text else None
+
     @property
     def documented_default(self) -> Any:
         """The default stated in the property's description, or None."""
@@ -136,7 +142,9 @@ class TypeSchema:
 
         return cls(
             name=name,
-            root=Shape({"properties": entry.get("properties", {})}, entry.get("definitions", {})),
+            root=Shape(
+                {key: entry.get(key, {}) for key in ("properties", "since")}, entry.get("definitions", {})
+            ),
             read_only=get_paths("readOnly"),
             write_only=get_paths("writeOnly"),
             create_only=get_paths("createOnly"),
