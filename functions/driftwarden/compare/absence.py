@@ -38,12 +38,12 @@ def _is_omitted_by_aws(prop: PropertyContext, state: Any) -> bool:
     if isinstance(state, Mapping | list) or prop.free:
         return False
     disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
-    return disabled and not prop.shape.default and prop.get_initial_value({}) is not True
+    return disabled and prop.get_default(resource={}) not in (True, "true")
 
 
 @trace_rule("The template spells out the default, or the value that clears the setting, and AWS omits it.")
 def _is_reset_value(prop: PropertyContext, state: Any) -> bool:
-    known = (values.get(prop.pattern, ABSENT) for values in (prop.rules.defaults, prop.rules.reset_values))
+    known = (prop.get_default(), prop.declaration.reset_value)
     return any(value is not ABSENT and stringify_scalar(value) == stringify_scalar(state) for value in known)
 
 

@@ -201,7 +201,7 @@ class ResourceDiffer:
     ) -> Iterator[Difference] | None:
         """Return the nested differences of two values, or None if they differ as a whole."""
         if self.values.is_equivalent(prop, state, aws) or (
-            state == [] and not self.observed and self._is_initial_value(prop, aws)
+            state == [] and not self.observed and self.matches_default(prop, aws)
         ):
             return iter(())
         if isinstance(state, Mapping) and isinstance(aws, Mapping):
@@ -373,20 +373,17 @@ class ResourceDiffer:
         return (aws is ABSENT or aws is None) and not prop.never_read_back and not is_unknown
 
     @trace_rule("The service sets this value when none is given.")
-    def _is_initial_value(self, prop: PropertyContext, aws: Any) -> bool:
-        initial = prop.get_initial_value({})
-        return (
-            not is_deeply_empty(initial)
-            and initial is not ABSENT
-            and self.matches_template(prop, initial, aws)
-        )
+    def matches_default(self, prop: PropertyContext, aws: Any) -> bool:
+        """Return whether a live value is the property's default, in any equivalent format."""
+        default = prop.get_default(resource={})
+        is_known = default is not ABSENT and not is_deeply_empty(default)
+        return is_known and self.matches_template(prop, default, aws)
 
     @trace_rule("The added value is a default, is declared, or was set by another resource of the stack.")
     def _is_expected_addition(self, prop: PropertyContext, aws: Any) -> bool:
         if is_unset(self.values, prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
             return True
-        is_documented = prop.pattern not in prop.rules.defaults and prop.get_default({}) == aws
-        if is_documented or self._is_initial_value(prop, aws):
+        if self.matches_default(prop, aws):
             return True
         if not is_empty(aws) and self.remove_sibling_values(prop, [], aws) in ([], {}):
             return True

@@ -8,7 +8,7 @@ from functools import cache, cached_property
 from typing import Any, Final
 
 from driftwarden.compare import name_rules
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
@@ -18,6 +18,7 @@ from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 WILDCARD: Final = "*"
+_NO_DECLARATION: Final = Prop()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +28,7 @@ class TypeRules:
     name: str
     root: Shape
     kinds: Mapping[SchemaPath, ComparisonMode]
-    defaults: Mapping[SchemaPath, Any]
+    declarations: Mapping[SchemaPath, Prop]
     never_read_back: frozenset[SchemaPath]
     partly_compared: Mapping[SchemaPath, str]
     read_only: frozenset[SchemaPath]
@@ -37,9 +38,6 @@ class TypeRules:
     successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
     service_written: frozenset[SchemaPath]
     never_defaulted: frozenset[SchemaPath]
-    reset_values: Mapping[SchemaPath, Any]
-    service_defaults: Mapping[SchemaPath, Any]
-    unconfigured_values: Mapping[SchemaPath, tuple[Any, ...]]
     normalizers: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
     substitutions: Mapping[str, str]
     owned_by: Mapping[SchemaPath, OwnedElementsFinder]
@@ -93,7 +91,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         name=type_name,
         root=schema.root,
         kinds={path: prop.kind for path, prop in declarations.items() if prop.kind},
-        defaults={path: prop.default for path, prop in declarations.items() if prop.default is not ABSENT},
+        declarations=declarations,
         # Documents with substitutions are write-only in the schema, but the service returns them.
         never_read_back=unreadable - {(name,) for name in substitutions},
         partly_compared={
@@ -106,15 +104,6 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
         service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
         never_defaulted=_select_paths(declarations, lambda prop: prop.never_defaulted),
-        unconfigured_values={
-            path: prop.unconfigured_values for path, prop in declarations.items() if prop.empty is not ABSENT
-        },
-        reset_values={path: prop.reset_value for path, prop in declarations.items()},
-        service_defaults={
-            path: prop.initial_value
-            for path, prop in declarations.items()
-            if prop.initial_value is not ABSENT
-        },
         normalizers={path: prop.normalize for path, prop in declarations.items() if prop.normalize},
         substitutions=substitutions,
         owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
@@ -335,28 +324,55 @@ class PropertyContext:
         credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
         return bool(credential) or self._is_within(self.rules.never_read_back)
 
-    def get_default(self, parent: Mapping[str, Any]) -> Any:
-        """Return the default from the type's declaration or the schema description, or ABSENT.
+    @property
+    def declaration(self) -> Prop:
+        """What the resource type declares about this property. Empty for most properties."""
+        return self.rules.declarations.get(self.pattern, _NO_DECLARATION)
+
+    def get_default(self, parent: Properties | None = None, resource: Properties | None = None) -> Any:
+        """Return the value that the property has if a template omits it.
+
+        The type's declaration takes precedence over the schema's description and its `default` keyword.
 
         Args:
-            parent: The object that contains the property. Some defaults depend on its other fields.
+            parent: The object that contains the property. Without it, a default that depends on its other
+                fields is not known.
+            resource: The resource's properties. Pass them to include a value that the service sets at
+                creation (`Prop.initial_value`). Unlike other defaults, it differs from a missing value.
+
+        Returns:
+            The default, ABSENT if none is known, or UNKNOWN if the service chooses a value.
         """
-        if self.pattern in self.rules.defaults:
-            declared = self.rules.defaults[self.pattern]
-            return declared(parent) if callable(declared) else declared
-        documented = None if self.free else self.shape.documented_default
-        return ABSENT if documented is None else documented
+        declared = self.declaration
+        if callable(declared.default):
+            return ABSENT if parent is None else declared.default(parent)
+        if declared.initial_value is not ABSENT and resource is not None:
+            initial = declared.initial_value
+            return initial(resource) if callable(initial) else initial
+        if declared.has_default:
+            return declared.default
+        from_schema = () if self.free else (self.shape.documented_default, self.shape.default)
+        return next((value for value in from_schema if value is not None), ABSENT)
 
-    def get_initial_value(self, live: Mapping[str, Any]) -> Any:
-        """Return the declared `initial_value` for a resource with these live properties, or ABSENT."""
-        initial = self.rules.service_defaults.get(self.pattern, ABSENT)
-        return initial(live) if callable(initial) else initial
+    def is_default(
+        self, value: Any, parent: Properties | None = None, resource: Properties | None = None
+    ) -> bool:
+        """Return whether a value equals the default. See `get_default` for the arguments."""
+        return value is not ABSENT and bool(self.get_default(parent, resource) == value)
 
-    def is_default(self, value: Any) -> bool:
-        """Return whether the value equals the declared default or the schema's default."""
-        if self.pattern in self.rules.defaults and self.rules.defaults[self.pattern] == value:
+    @property
+    def has_reliable_default(self) -> bool:
+        """Whether an undeclared value that differs from the default proves an edit.
+
+        The schema's default of a nested field may apply only when its parent is declared, and a create-only
+        property cannot have changed.
+        """
+        if self.declaration.has_default:
             return True
-        return not self.free and self.shape.has_default() and bool(self.shape.default == value)
+        if self.create_only and WILDCARD not in self.pattern:
+            return False
+        is_top_level_scalar = len(self.pattern) == 1 and isinstance(self.shape.default, str | int | float)
+        return is_top_level_scalar or self.shape.documented_default is not None
 
 
 @cache

@@ -150,7 +150,7 @@ class _Splitter:
             is_changed = not differ.observed and self._finder.has_changed_option(prop, [element])
             return Kind.UNDECLARED if is_changed else None
         defaults = (
-            list_or_empty(prop.get_initial_value(self._finder.live)) if whole.expected is ABSENT else []
+            list_or_empty(prop.get_default(resource=self._finder.live)) if whole.expected is ABSENT else []
         )
         if any(differ.matches_template(prop.element, default, element) for default in defaults):
             return None

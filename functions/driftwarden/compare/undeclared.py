@@ -51,19 +51,19 @@ class UndeclaredFinder:
         """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
         if is_deeply_empty(aws) or self.differ.is_aws_managed(prop, ABSENT):
             return
-        initial = prop.get_initial_value(self.live)
-        if initial is ABSENT:
-            added = self._is_user_added(prop, parent, aws)
-            if not added and isinstance(aws, Mapping):
-                yield from self.find_inside(prop, {}, aws)
-        elif initial is UNKNOWN:
+        default = prop.get_default(parent, self.live) if prop.has_reliable_default else ABSENT
+        if default is UNKNOWN:
             added = is_external(aws, self.differ.record, self.differ.context.account_id)
+        elif default is ABSENT:
+            added = self._is_user_added(prop, aws)
         elif prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES):
             added = self.has_changed_option(prop, list_or_empty(aws))
         else:
-            added = not self.differ.matches_template(prop, initial, aws)
+            added = not self.differ.matches_template(prop, default, aws)
         if added:
             yield from self.differ.template_differ.diff_undeclared(prop, ABSENT, aws)
+        elif isinstance(aws, Mapping) and default is not UNKNOWN:
+            yield from self.find_inside(prop, {} if default is ABSENT else default, aws)
 
     def find_inside(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Difference]:
         """Yield the user-added fields, map entries and list elements of a declared value."""
@@ -88,14 +88,11 @@ class UndeclaredFinder:
             ):
                 yield Difference(path=child.path, live=value)
 
-    def _is_user_added(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
+    def _is_user_added(self, prop: PropertyContext, aws: Any) -> bool:
         if self.differ.values.get_user_tags(prop, aws) or prop.pattern in prop.rules.never_defaulted:
             return True
-        if prop.create_only and WILDCARD not in prop.pattern and prop.pattern not in prop.rules.defaults:
+        if prop.create_only and WILDCARD not in prop.pattern and not prop.has_reliable_default:
             return False
-        default = _get_default(prop, parent)
-        if default is not ABSENT:
-            return not self.differ.matches_template(prop, default, aws)
         policy = try_parse_json(aws)
         if is_policy(policy):
             return bool(policy["Statement"])
@@ -124,7 +121,7 @@ class UndeclaredFinder:
         is_api_only = prop.free and prop.rules.root.properties and prop.pattern not in prop.rules.owned_by
         if is_api_only or (isinstance(aws, str) and name_rules.AWS_MANAGED_KEY.search(aws)):
             return False
-        unconfigured_values = prop.rules.unconfigured_values.get(prop.pattern, ())
+        unconfigured_values = prop.declaration.unconfigured_values
         if not unconfigured_values or aws is False:
             return looks_user_configured(prop, aws, self.differ.record)
         return not any(
@@ -152,7 +149,7 @@ class UndeclaredFinder:
         """Return whether an element differs from the initial element that has the same first field."""
         return any(
             not self.differ.matches_template(prop.element, initial, element)
-            for initial in list_or_empty(prop.get_initial_value(self.live))
+            for initial in list_or_empty(prop.get_default(resource=self.live))
             for element in filter(MatchByField(*next(iter(initial.items()))), elements)
         )
 
@@ -164,16 +161,3 @@ def _is_renamed_field(prop: PropertyContext, state: Mapping[str, Any], key: str)
         if prop.get_schema_name(name) == key or (convert and value and key in convert(value)):
             return True
     return False
-
-
-def _get_default(prop: PropertyContext, parent: Mapping[str, Any]) -> Any:
-    """Return the property's default value, or ABSENT if it is unknown.
-
-    Schema defaults are used only for mutable top-level properties. A nested default may apply only when its
-    parent is declared, and a create-only property cannot have changed.
-    """
-    default, schema_default = prop.get_default(parent), prop.shape.default
-    use_schema_default = (
-        len(prop.path) == 1 and not prop.create_only and isinstance(schema_default, str | int | float)
-    )
-    return schema_default if default is ABSENT and use_schema_default else default

@@ -44,7 +44,7 @@ def find_unreturned(record: ResourceState, live: Properties) -> tuple[Gap, ...]:
             _is_removable(prop, value)
             or prop.never_read_back
             or prop.create_only
-            or prop.get_default(record.properties) == value
+            or prop.is_default(value, record.properties)
         ):
             reasons.setdefault((name,), NOT_RETURNED_REASON)
     return tuple(

@@ -89,7 +89,7 @@ def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
 
     Services start returning such values when they launch a feature, so older observed baselines lack them.
     """
-    if prop.free or prop.closed or prop.get_initial_value({}) not in (ABSENT, UNKNOWN):
+    if prop.free or prop.closed or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, aws):
         return False
     if isinstance(aws, Mapping):
         fields = {key: value for key, value in aws.items() if not is_empty(value) and value != ""}
@@ -100,10 +100,9 @@ def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
         )
     if isinstance(aws, str):
         if aws.lower() in name_rules.DISABLED_VALUES and prop.shape.case_insensitive:
-            return prop.get_default({}) is ABSENT and not prop.shape.has_default()
+            return True
         return aws.lower() == "ipv4" and name_rules.IP_VERSION.search(prop.name) is not None
-    defaults_to_true = True in (prop.get_default({}), prop.shape.default)
-    return aws is False and not defaults_to_true and name_rules.ENABLED_FLAG.search(prop.name) is None
+    return aws is False and name_rules.ENABLED_FLAG.search(prop.name) is None
 
 
 def is_canonically_equal(state: Any, aws: Any) -> bool:
@@ -134,7 +133,7 @@ def _is_masked(prop: PropertyContext, aws: str) -> bool:
 
 @trace_rule("The template declares the default, which AWS returns as an unset value.")
 def _is_omitted_default(prop: PropertyContext, state: Any, aws: Any) -> bool:
-    is_placeholder = aws in ("", []) and aws in prop.rules.unconfigured_values.get(prop.pattern, ())
+    is_placeholder = aws in ("", []) and aws in prop.declaration.unconfigured_values
     return is_placeholder and prop.is_default(state)
 
 

@@ -217,7 +217,7 @@ class _RemovalPlanner:
         removed = _drop_service_tags(change.live, self.record) if is_tag_property(prop.name) else change.live
         edit = _RemovalEdit(change.path, removed)
         if prop.declared_kind is ComparisonKind.ATTRIBUTES:
-            initial = index_entries(prop.get_initial_value(self.live))
+            initial = index_entries(prop.get_default(resource=self.live))
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
             if not edit.defaults:
                 return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")

@@ -125,11 +125,11 @@ def _fill_default(change: Difference, resource_type: str) -> Difference:
     if change.expected is not ABSENT or not change.path or isinstance(change.live, list):
         return change
     prop, live = get_property(resource_type, change.path), replace_value({}, change.path, change.live)
-    for default in (prop.get_default({}), prop.get_initial_value(live), prop.shape.default):
-        if isinstance(default, Mapping) and isinstance(change.live, Mapping):
-            return replace(change, expected={key: default[key] for key in change.live if key in default})
-        if isinstance(default, str | int | float) and default != change.live:
-            return replace(change, expected=default)
+    default = prop.get_default({}, live)
+    if isinstance(default, Mapping) and isinstance(change.live, Mapping):
+        return replace(change, expected={key: default[key] for key in change.live if key in default})
+    if isinstance(default, str | int | float) and default != change.live:
+        return replace(change, expected=default)
     return change
 
 

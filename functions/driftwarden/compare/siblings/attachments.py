@@ -36,7 +36,7 @@ def find_captured_attachments(
         captured = list_or_empty(get_value(capture, path))
         if captured and get_value(record.properties, path) is ABSENT:
             prop = get_property(record.resource_type, path)
-            defaults = list_or_empty(prop.get_initial_value(capture))
+            defaults = list_or_empty(prop.get_default(resource=capture))
             unowned = differ.remove_sibling_values(prop, [], captured)
             kept = [
                 recorded

@@ -152,9 +152,7 @@ class _ModelBuilder:
         name, dotted = self.record.resource_type, ".".join(path)
         prop = get_property(name, path)
         yield self.handler.reset_values.get(dotted, ABSENT)
-        yield prop.get_default(get_value(self.desired, path[:-1]))
-        yield prop.get_initial_value(self.desired)
-        yield ABSENT if prop.free else prop.shape.default
+        yield prop.get_default(get_value(self.desired, path[:-1]), self.desired)
         if (declared := get_declared_properties(name).get(dotted)) and declared.writes:
             yield declared.reset_value
 

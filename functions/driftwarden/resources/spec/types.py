@@ -201,11 +201,12 @@ class Prop:
             self.autoscaled_by,
             self.controlled_by,
         )
-        return (
-            any(rules)
-            or bool(self.alternate or self.substitutions)
-            or (self.default is not ABSENT or self.initial_value is not ABSENT)
-        )
+        return any(rules) or bool(self.alternate or self.substitutions) or self.has_default
+
+    @property
+    def has_default(self) -> bool:
+        """Whether `default` or `initial_value` is declared. Read them with `PropertyContext.get_default`."""
+        return self.default is not ABSENT or self.initial_value is not ABSENT
 
     @property
     def writes(self) -> tuple[AnyWrite, ...]:
@@ -214,7 +215,9 @@ class Prop:
 
     @property
     def unconfigured_values(self) -> tuple[Any, ...]:
-        """Values that mean "not configured": `empty`, and `unset` if it is explicit."""
+        """Values that mean "not configured": `empty` and an explicit `unset`, if `empty` is declared."""
+        if self.empty is ABSENT:
+            return ()
         has_explicit_unset = not isinstance(self.unset, Unset) and self.unset is not ABSENT
         return (self.empty, self.unset) if has_explicit_unset else (self.empty,)
 

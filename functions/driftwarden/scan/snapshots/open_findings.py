@@ -53,8 +53,8 @@ def _get_default(record: ResourceState, path: Path) -> Any:
     """Return the value that a template implies by omitting `path`, or ABSENT if it is unknown."""
     prop, top = (get_property(record.resource_type, steps) for steps in (path, path[:1]))
     candidates = (
-        get_element(record.resource_type, {path[0]: top.get_initial_value(record.baseline)}, path),
+        get_element(record.resource_type, {path[0]: top.get_default(resource=record.baseline)}, path),
         prop.get_default(get_value(record.baseline, path[:-1])),
-        prop.rules.reset_values.get(prop.pattern, ABSENT),
+        prop.declaration.reset_value,
     )
     return next((value for value in candidates if value not in (ABSENT, UNKNOWN)), ABSENT)
