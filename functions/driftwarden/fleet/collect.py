@@ -127,5 +127,5 @@ def find_unwatched_accounts(
             yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
         return
     for account in accounts:
-        if account["Status"] == "ACTIVE" and account["Id"] not in watched:
+        if account["State"] == "ACTIVE" and account["Id"] not in watched:
             yield UnwatchedItem(kind="account", account=account["Id"], name=account["Name"])

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.display import format_actor, format_description, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import StackCommands
@@ -19,12 +18,6 @@ from driftwarden.version import __version__
 MAX_BATCH_SIZE: Final = 100
 """Maximum number of findings in a BatchImportFindings request."""
 
-_NORMALIZED_SEVERITY: Final[Mapping[SeverityLevel, int]] = {
-    SeverityLevel.CRITICAL: 90,
-    SeverityLevel.HIGH: 70,
-    SeverityLevel.MEDIUM: 40,
-    SeverityLevel.LOW: 1,
-}
 _MAX_ID_LENGTH: Final = 512
 _MAX_RECOMMENDATION_LENGTH: Final = 512
 _MAX_NAME_LENGTH: Final = 250
@@ -67,10 +60,7 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
         "UpdatedAt": observed_at,
         "FirstObservedAt": first_seen,
         "LastObservedAt": observed_at,
-        "Severity": {
-            "Label": finding.severity.level.name,
-            "Normalized": _NORMALIZED_SEVERITY[finding.severity.level],
-        },
+        "Severity": {"Label": finding.severity.level.name},
         "FindingProviderFields": {"Severity": {"Label": finding.severity.level.name}, "Types": _TYPES},
         "Title": shorten(format_title(finding), 220),
         "Description": shorten(format_description(scan.stack_id.ref, finding), _MAX_TEXT_LENGTH - 30),
