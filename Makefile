@@ -31,7 +31,7 @@ export PYTHONDONTWRITEBYTECODE :=
 TEST_PATHS = $(filter tests/%,$(ARGS))
 NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
 
-.PHONY: help setup demo smoke test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas lock clean
+.PHONY: help setup demo smoke test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
@@ -49,7 +49,8 @@ help:
 	@echo 'make emulator  start a local AWS emulator with sample stacks; make emulator-drift edits them'
 	@echo 'make invoke    run the scanner locally on EVENT=events/scan-stack.json (environment: see scripts/invoke.py)'
 	@echo 'make schemas   regenerate the schema data, JSON Schemas and reference pages'
-	@echo 'make lock      resolve the dependencies again (the only step that changes versions)'
+	@echo '               make refresh-schemas first updates cfn-lint and boto3, which contain the schemas'
+	@echo 'make lock      resolve the dependencies again'
 	@echo 'make clean     remove everything that make installed or built'
 
 setup: .venv/.stamp .emulator/.stamp .tools/.stamp .build/.stamp
@@ -142,9 +143,17 @@ schemas: .venv/.stamp
 	@$(PY) -m driftwarden.fleet.report
 	@$(PY) -m driftwarden.remediation.approval.documents
 
-lock: .venv/.stamp
+# Each step is a separate run, so that .venv gets the new versions before anything is generated.
+refresh-schemas:
+	@$(MAKE) --no-print-directory lock-venv ARGS='--upgrade-package cfn-lint --upgrade-package boto3 --upgrade-package botocore'
+	@$(MAKE) --no-print-directory schemas
+	@$(PY) -m tests.infra.policy_page
+
+lock-venv: .venv/.stamp
 	@$(LOCK) $(ARGS) --group pyproject.toml:functions --output-file functions/requirements.txt
 	@$(LOCK) $(ARGS) --all-extras pyproject.toml --constraint functions/requirements.txt --output-file tests/requirements.txt
+
+lock: lock-venv
 	@$(LOCK) $(ARGS) --group pyproject.toml:emulator --output-file tests/e2e/emulator-requirements.txt
 	@$(LOCK) $(ARGS) --group pyproject.toml:dist --output-file scripts/dist-requirements.txt
 	@$(PY) scripts/install_cdk.py --lock

@@ -80,8 +80,19 @@ def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> N
     deploy()
     result = run("doctor")
     assert result.status == 0
-    assert [line.split()[0] for line in result.out.splitlines()] == [*["OK"] * 6, "WARN"]
+    assert [line.split()[0] for line in result.out.splitlines()][:-1] == [*["OK"] * 6, "WARN"]
     assert "No subscriber. Fix: Set alert_subscriptions" in result.out
+
+
+@pytest.mark.parametrize(("days", "status"), [(89, "ok"), (92, "warn")])
+def test_shows_the_age_of_the_schemas(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, days: int, status: str
+) -> None:
+    taken = datetime.now(UTC).date() - timedelta(days=days)
+    monkeypatch.setattr("driftwarden.cli.commands.doctor.get_schema_date", lambda: taken)
+    (check,) = (check for check in run("doctor", "--json").reports["checks"] if check["check"] == "schemas")
+    assert check["status"] == status
+    assert f"schemas of {taken}" in check["message"]
 
 
 def test_reports_bad_credentials_and_a_missing_deployment(run: CliRunner) -> None:

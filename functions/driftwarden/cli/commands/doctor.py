@@ -31,6 +31,7 @@ from driftwarden.fleet.deployment import (
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import LATEST
 from driftwarden.reports.storage.latest import load_latest_reports
+from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 
@@ -43,6 +44,7 @@ _MISSING_STACK_FIX: Final = (
 )
 _UNWATCHED: Final = "stacks not watched"
 _MAX_LISTED_DENIALS: Final = 3
+_MAX_SCHEMA_AGE_DAYS: Final = 90
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +83,17 @@ def run_checks(clients: Clients, name: str) -> Iterator[Check]:
         yield _build_failure("credentials", str(error))
         return
     yield from _catch_errors("deployment", _check_deployment(clients, name))
+    yield _check_schema_age()
+
+
+def _check_schema_age() -> Check:
+    taken = get_schema_date()
+    days = (datetime.now(UTC).date() - taken).days
+    message = f"This installation has AWS's resource schemas of {taken}, {days} day(s) old."
+    if days <= _MAX_SCHEMA_AGE_DAYS:
+        return Check("ok", "schemas", message)
+    fix = "Upgrade Driftwarden or run `make refresh-schemas`, then run `make deploy`."
+    return Check("warn", "schemas", f"{message} Newer properties may not be compared.", fix)
 
 
 def _catch_errors(name: str, checks: Iterator[Check]) -> Iterator[Check]:
