@@ -79,10 +79,6 @@ def iter_response_paths(spec: ResourceType) -> Iterator[str]:
     )
 
 
-def test_module_table_is_complete() -> None:
-    assert set(registry._MODULES.values()) == registry.list_service_modules()
-
-
 @pytest.mark.parametrize("module", sorted(registry.list_service_modules()))
 def test_every_module_declares_types(module: str) -> None:
     declared = vars(import_module(f"driftwarden.resources.services.{module}"))

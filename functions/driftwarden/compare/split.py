@@ -79,7 +79,10 @@ def _split_all(differ: ResourceDiffer, live: Properties, result: ComparisonResul
 
 
 class _Splitter:
-    """Finds the differing elements by applying the list's comparison rules to each of them."""
+    """Splits a difference into the entries of an undeclared map, or the differing elements of a collection.
+
+    The comparison rules of the whole list or tag map apply to each of its elements.
+    """
 
     def __init__(self, differ: ResourceDiffer, live: Properties, whole: Difference) -> None:
         self._differ = differ if whole.path[0] in differ.baseline else differ.template_differ

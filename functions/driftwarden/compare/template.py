@@ -8,7 +8,8 @@ from typing import Any
 
 from driftwarden.compare.rules import WILDCARD, PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.core.unknown_values import has_unknown
+from driftwarden.core.property_paths import get_value, map_leaves
+from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.resources.schema import SchemaPath
 
 
@@ -24,10 +25,7 @@ class TemplateView:
 
     def get_value(self, prop: PropertyContext) -> Any:
         """Return the declared value of a property, or ABSENT. Does not descend into lists."""
-        value = self.declared
-        for step in prop.path[self.depth :]:
-            value = value.get(step, ABSENT) if isinstance(value, Mapping) else ABSENT
-        return value
+        return get_value(self.declared, prop.path[self.depth :])
 
     def narrow_to_element(
         self, prop: PropertyContext, index: int, observed: Any, matches: Callable[[Any], bool]
@@ -80,11 +78,9 @@ def _iter_values(value: Any, pattern: SchemaPath) -> Iterator[Any]:
 
 def mark_unknown_values(declared: Any) -> Any:
     """Return a copy of a template value with references, masks and unknown values replaced by UNKNOWN."""
-    if isinstance(declared, Mapping):
-        return {key: mark_unknown_values(value) for key, value in declared.items()}
-    if isinstance(declared, list):
-        return [mark_unknown_values(value) for value in declared]
-    hidden = isinstance(declared, str) and (
-        "{{resolve:" in declared or declared == "***" or has_unknown(declared)
-    )
-    return UNKNOWN if hidden else declared
+    return map_leaves(declared, _mark_unknown)
+
+
+def _mark_unknown(leaf: Any) -> Any:
+    hidden = isinstance(leaf, str) and ("{{resolve:" in leaf or leaf == "***" or UNKNOWN_PREFIX in leaf)
+    return UNKNOWN if hidden else leaf

@@ -16,7 +16,7 @@ from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.unreturned import find_removed
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath
 from driftwarden.resources.spec.tags import is_tag_property
@@ -150,10 +150,8 @@ def _may_be_omitted(record: ResourceState, change: Difference) -> bool:
 
 def _has_intrinsic(value: Any) -> bool:
     """Detect an unresolved intrinsic function, which `cdkd import` can leave in the state."""
-    if isinstance(value, Mapping):
-        is_function = len(value) == 1 and all(name == "Ref" or name.startswith("Fn::") for name in value)
-        return is_function or any(map(_has_intrinsic, value.values()))
-    return isinstance(value, list) and any(map(_has_intrinsic, value))
+    names = (next(iter(node)) for node in iter_nodes(value) if isinstance(node, Mapping) and len(node) == 1)
+    return any(name == "Ref" or name.startswith("Fn::") for name in names)
 
 
 def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[SchemaPath, bool]]:

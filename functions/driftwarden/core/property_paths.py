@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Path
@@ -41,13 +41,32 @@ def replace_value(root: Any, path: Path, value: Any) -> Any:
     return {name: member for name, member in members.items() if member is not ABSENT}
 
 
+def iter_nodes(value: Any) -> Iterator[Any]:
+    """Yield a JSON value and everything nested in it, parents first. Keys are not included."""
+    pending = [value]
+    while pending:
+        yield (node := pending.pop())
+        if not isinstance(node, str) and isinstance(node, Mapping | list | tuple):
+            pending += reversed([*node.values()] if isinstance(node, Mapping) else node)
+
+
 def iter_strings(value: Any) -> Iterator[str]:
     """Yield every string in a JSON value, except for keys."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, Mapping | list):
-        for item in value.values() if isinstance(value, Mapping) else value:
-            yield from iter_strings(item)
+    return (node for node in iter_nodes(value) if isinstance(node, str))
+
+
+def iter_fields(value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the key and value of every map entry in a JSON value, at any depth."""
+    return (field for node in iter_nodes(value) if isinstance(node, Mapping) for field in node.items())
+
+
+def map_leaves(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """Return a copy of a JSON value with `convert` applied to everything but maps, lists and keys."""
+    if isinstance(value, Mapping):
+        return {key: map_leaves(item, convert) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [map_leaves(item, convert) for item in value]
+    return convert(value)
 
 
 def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:

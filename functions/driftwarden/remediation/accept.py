@@ -11,7 +11,12 @@ from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_property, has_elements, has_pairs, replace_element
+from driftwarden.compare.elements import (
+    find_collection,
+    get_property,
+    has_pairs,
+    replace_element,
+)
 from driftwarden.compare.rules import get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateUnreadable
@@ -28,7 +33,6 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.property_paths import get_value, replace_value
-from driftwarden.remediation.digest import strip_fingerprints
 from driftwarden.remediation.revert import format_unreadable_state
 from driftwarden.remediation.scope import is_requested
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
@@ -36,6 +40,7 @@ from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resour
 from driftwarden.secrets import Redactor, ResolvedBaseline, mask_value
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration
+from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.state_policy import check_state_write
 from driftwarden.state import LockOperation
@@ -239,8 +244,8 @@ def _plan_acceptance(
 
 def _can_expire(item: Difference, record: ResourceState) -> bool:
     """Return whether the template decides the value. A snapshot adopts any other once it is accepted."""
-    prop = get_property(record.resource_type, item.path[:-1])
-    is_attachment = item.parent is not None and has_elements(prop) and not has_pairs(prop)
+    collection = find_collection(record.resource_type, item)
+    is_attachment = collection is not None and not has_pairs(collection)
     return item.revertible and (is_attachment or bool(digest_declaration(record, item.path)))
 
 

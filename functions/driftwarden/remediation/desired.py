@@ -26,6 +26,7 @@ from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
+from driftwarden.core.property_paths import iter_nodes, map_leaves
 from driftwarden.remediation.scalars import parse_scalar
 from driftwarden.remediation.scope import limit_to_paths
 from driftwarden.resources.spec.comparison import KeyedList
@@ -63,11 +64,7 @@ class DesiredProperties:
 
 def replace_masks_with_unknown(value: Any) -> Any:
     """Return a copy of a baseline value with each `***` replaced by UNKNOWN."""
-    if value == MASK and isinstance(value, str):
-        return UNKNOWN
-    if isinstance(value, Mapping):
-        return {key: replace_masks_with_unknown(item) for key, item in value.items()}
-    return [replace_masks_with_unknown(item) for item in value] if isinstance(value, list | tuple) else value
+    return map_leaves(value, lambda leaf: UNKNOWN if leaf == MASK else leaf)
 
 
 def build_desired(
@@ -327,9 +324,7 @@ class _BaselineMerger:
 
 
 def _has_hidden_part(value: Any) -> bool:
-    if isinstance(value, Mapping | list):
-        return any(map(_has_hidden_part, value.values() if isinstance(value, Mapping) else value))
-    return replace_masks_with_unknown(value) is UNKNOWN
+    return any(node is UNKNOWN or node == MASK for node in iter_nodes(value))
 
 
 def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:

@@ -14,7 +14,8 @@ from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import Properties, ResourceState
-from driftwarden.secrets import ResolvedBaseline, findings, mask_value
+from driftwarden.secrets import ResolvedBaseline, mask_value
+from driftwarden.secrets.findings import strip_fingerprints
 
 
 def compute_digest(value: Any) -> str:
@@ -48,15 +49,6 @@ def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tupl
             key=_dump_canonical,
         )
     return strip_fingerprints(value)
-
-
-def strip_fingerprints(value: Any) -> Any:
-    """Return a copy of a JSON value with each `*** (#1f3a)` replaced by `***`."""
-    if isinstance(value, str):
-        return findings.strip_fingerprints(value)
-    if isinstance(value, dict):
-        return {key: strip_fingerprints(item) for key, item in value.items()}
-    return [strip_fingerprints(item) for item in value] if isinstance(value, list) else value
 
 
 def _dump_canonical(value: Any) -> bytes:

@@ -20,7 +20,6 @@ from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.dependents import Dependent
-from driftwarden.remediation.digest import strip_fingerprints
 from driftwarden.remediation.plan_models import (
     DependentChange,
     PlannedChange,
@@ -32,6 +31,7 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"

@@ -19,7 +19,8 @@ from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind, StackRef, StateOrigin
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
-from driftwarden.remediation.digest import compute_digest, strip_fingerprints
+from driftwarden.remediation.digest import compute_digest
+from driftwarden.secrets.findings import strip_fingerprints
 
 
 class RefusalKind(StrEnum):

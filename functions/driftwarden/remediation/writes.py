@@ -8,6 +8,7 @@ from typing import Any
 
 from driftwarden.core.errors import UpdateInProgress, UpdateWithheld
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation import list_updates, patches
 from driftwarden.remediation.requests import build_request, serialize_value
 from driftwarden.remediation.update import UpdateContext, is_unset
@@ -238,9 +239,7 @@ def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> N
 
 def has_value_placeholder(params: Any) -> bool:
     """Return whether a request template contains `{value}` at any depth."""
-    if isinstance(params, Mapping):
-        return any(map(has_value_placeholder, params.values()))
-    return any(map(has_value_placeholder, params)) if isinstance(params, list) else params == "{value}"
+    return "{value}" in iter_strings(params)
 
 
 def _send(write: Write, update: UpdateContext, params: Any, values: Mapping[str, Any]) -> None:

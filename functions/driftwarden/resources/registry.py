@@ -20,114 +20,15 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import Prop, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
-_MODULES: Final = {
-    "ACMPCA": "acmpca",
-    "AmazonMQ": "amazonmq",
-    "Amplify": "amplify",
-    "ApiGateway": "apigateway",
-    "ApiGatewayV2": "apigatewayv2",
-    "ApplicationAutoScaling": "applicationautoscaling",
-    "AppMesh": "appmesh",
-    "AppRunner": "apprunner",
-    "AppStream": "appstream",
-    "AppSync": "appsync",
-    "AuditManager": "auditmanager",
-    "AutoScaling": "autoscaling",
-    "AutoScalingPlans": "autoscalingplans",
-    "Backup": "backup",
-    "Batch": "batch",
-    "Bedrock": "bedrock",
-    "BedrockAgentCore": "bedrockagentcore",
-    "Budgets": "budgets",
-    "Cassandra": "cassandra",
-    "CertificateManager": "acm",
-    "Chatbot": "chatbot",
-    "CloudFormation": "cloudformation",
-    "CloudFront": "cloudfront",
-    "CloudTrail": "cloudtrail",
-    "CloudWatch": "cloudwatch",
-    "CodeArtifact": "codeartifact",
-    "CodeBuild": "codebuild",
-    "CodeCommit": "codecommit",
-    "CodeDeploy": "codedeploy",
-    "CodePipeline": "codepipeline",
-    "CodeStarNotifications": "codestarnotifications",
-    "Cognito": "cognito",
-    "Config": "config",
-    "Connect": "connect",
-    "CustomerProfiles": "customerprofiles",
-    "DataBrew": "databrew",
-    "DAX": "dax",
-    "DLM": "dlm",
-    "DMS": "dms",
-    "DocDB": "docdb",
-    "DynamoDB": "dynamodb",
-    "EC2": "ec2",
-    "ECR": "ecr",
-    "ECS": "ecs",
-    "EFS": "efs",
-    "EKS": "eks",
-    "ElastiCache": "elasticache",
-    "ElasticBeanstalk": "elasticbeanstalk",
-    "ElasticLoadBalancing": "elb",
-    "ElasticLoadBalancingV2": "elbv2",
-    "EMR": "emr",
-    "EMRServerless": "emrserverless",
-    "EntityResolution": "entityresolution",
-    "Events": "events",
-    "EventSchemas": "eventschemas",
-    "FIS": "fis",
-    "FraudDetector": "frauddetector",
-    "FSx": "fsx",
-    "GlobalAccelerator": "globalaccelerator",
-    "Glue": "glue",
-    "GuardDuty": "guardduty",
-    "IAM": "iam",
-    "ImageBuilder": "imagebuilder",
-    "Kinesis": "kinesis",
-    "KinesisFirehose": "firehose",
-    "KMS": "kms",
-    "LakeFormation": "lakeformation",
-    "Lambda": "lambda_",
-    "Lightsail": "lightsail",
-    "Location": "location",
-    "Logs": "logs",
-    "MemoryDB": "memorydb",
-    "MSK": "msk",
-    "MWAA": "mwaa",
-    "Neptune": "neptune",
-    "NetworkFirewall": "networkfirewall",
-    "OpenSearchService": "opensearch",
-    "Pipes": "pipes",
-    "RDS": "rds",
-    "Redshift": "redshift",
-    "RedshiftServerless": "redshiftserverless",
-    "RolesAnywhere": "rolesanywhere",
-    "Route53": "route53",
-    "S3": "s3",
-    "S3Express": "s3express",
-    "S3Tables": "s3tables",
-    "S3Vectors": "s3vectors",
-    "SageMaker": "sagemaker",
-    "Scheduler": "scheduler",
-    "SecretsManager": "secretsmanager",
-    "SecurityHub": "securityhub",
-    "ServiceCatalog": "servicecatalog",
-    "ServiceDiscovery": "servicediscovery",
-    "SES": "ses",
-    "SNS": "sns",
-    "SQS": "sqs",
-    "SSM": "ssm",
-    "StepFunctions": "stepfunctions",
-    "Synthetics": "synthetics",
-    "Transfer": "transfer",
-    "VpcLattice": "vpclattice",
-    "WAF": "waf",
-    "WAFRegional": "wafregional",
-    "WAFv2": "wafv2",
-    "WorkSpaces": "workspaces",
+_MODULE_ALIASES: Final = {
+    "certificatemanager": "acm",
+    "elasticloadbalancing": "elb",
+    "elasticloadbalancingv2": "elbv2",
+    "kinesisfirehose": "firehose",
+    "lambda": "lambda_",
+    "opensearchservice": "opensearch",
 }
-"""CloudFormation service segment -> module. A scan imports only the services its stacks use."""
+"""The service modules whose name is not the lowercase service segment of their types."""
 
 
 def get_declaration(type_name: str) -> ResourceType | None:
@@ -206,11 +107,8 @@ def _load_recorded_ids() -> dict[str, list[str]]:
 
 def list_types() -> tuple[ResourceType, ...]:
     """Import every service module and return the declarations of all AWS types, sorted by type name."""
-    return tuple(
-        sorted(
-            (t for module in _MODULES.values() for t in _load_types(module).values()), key=lambda t: t.name
-        )
-    )
+    types = (spec for module in list_service_modules() for spec in _load_types(module).values())
+    return tuple(sorted(types, key=lambda spec: spec.name))
 
 
 def find_source_file(spec: ResourceType) -> str:
@@ -227,14 +125,16 @@ def find_source_file(spec: ResourceType) -> str:
     return f"{name.removeprefix('driftwarden.').replace('.', '/')}.py"
 
 
+@cache
 def list_service_modules() -> frozenset[str]:
-    """Return the names of the service modules on disk. A test compares them with `_MODULES`."""
-    return frozenset(m.name for m in pkgutil.iter_modules(services.__path__))
+    """Return the names of the service modules, without importing them."""
+    return frozenset(module.name for module in pkgutil.iter_modules(services.__path__))
 
 
 def _get_module_name(type_name: str) -> str | None:
-    segments = type_name.split("::")
-    return _MODULES.get(segments[1]) if len(segments) == 3 and segments[0] == "AWS" else None  # noqa: PLR2004
+    service = type_name.removeprefix("AWS::").partition("::")[0].lower()
+    module = _MODULE_ALIASES.get(service, service)
+    return module if type_name.startswith("AWS::") and module in list_service_modules() else None
 
 
 @cache

@@ -4,25 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from difflib import get_close_matches
+from functools import cache
+from importlib import import_module
+from pkgutil import iter_modules
 
+from driftwarden.compare import severity
 from driftwarden.compare.elements import get_property, has_elements, has_pairs
 from driftwarden.core.formatting.paths import format_path, matches_segment
 from driftwarden.core.ignore_rules import FileRule, SeverityRule
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import Path, ResourceState, Severity
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.schema import get_schema
+from driftwarden.scan import additions, rotation
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
 
 
 def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str:
     """Return why a rule can have no effect on a stack with these resources, or "" if it might."""
-    if isinstance(rule, SeverityRule) and rule.rule:
-        # Imported lazily because there are many rules and most scans find no drift.
-        from driftwarden.compare.severity.rules import RULE_IDS
-
-        if rule.rule not in RULE_IDS:
-            return f"there is no built-in rule {rule.rule}; copy the id from a finding"
+    if isinstance(rule, SeverityRule) and rule.rule and rule.rule not in list_rule_ids():
+        return f"there is no built-in rule {rule.rule}; copy the id from a finding"
     selected = [record for record in records if rule.matches_resource(record)]
     if not selected:
         is_unknown = _is_literal(rule.resource_type) and get_schema(rule.resource_type) is None
@@ -38,6 +39,19 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
         return ""  # It may be meant for the resources of another stack.
     hint = "".join(f"; did you mean {name}?" for name in get_close_matches(str(rule.path[0]), names, n=1))
     return f"{min(types)} has no property {rule.path[0]}{hint}"
+
+
+@cache
+def list_rule_ids() -> frozenset[str]:
+    """Return the ids of the built-in severity rules: the tables, and the `Severity` constants of modules."""
+    # Imported lazily because there are many rules and most scans find no drift.
+    from driftwarden.compare.severity.deletions import DELETION_RULES
+    from driftwarden.compare.severity.rules import RULES
+
+    names = (module.name for module in iter_modules(severity.__path__, f"{severity.__name__}."))
+    modules = (*map(import_module, names), additions, rotation)
+    ids = {item.rule for module in modules for item in vars(module).values() if isinstance(item, Severity)}
+    return frozenset({*ids, *(rule.id for rule in RULES), *(row[1] for row in DELETION_RULES)})
 
 
 def _find_element_problem(type_name: str, path: Path) -> str:

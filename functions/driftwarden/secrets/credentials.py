@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from driftwarden.core.model import Path
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.secrets.embedded import iter_base64_texts, parse_embedded_json
 from driftwarden.secrets.matcher import replace_spans
 from driftwarden.secrets.names import (
@@ -70,13 +71,12 @@ def mask_credentials(value: Any, path: Path, resource_type: str, format_mask: Ma
 
 
 def _mask_scalars(value: Any, format_mask: MaskFormatter) -> Any:
-    if isinstance(value, Mapping):
-        return {key: _mask_scalars(item, format_mask) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_mask_scalars(item, format_mask) for item in value]
-    if isinstance(value, bool) or not isinstance(value, str | int | float) or value == "":
-        return value
-    return value if isinstance(value, str) and is_reference_or_mask(value) else format_mask(value)
+    def mask(leaf: Any) -> Any:
+        if isinstance(leaf, bool) or not isinstance(leaf, str | int | float) or leaf == "":
+            return leaf
+        return leaf if isinstance(leaf, str) and is_reference_or_mask(leaf) else format_mask(leaf)
+
+    return map_leaves(value, mask)
 
 
 def is_reference_or_mask(text: str) -> bool:

@@ -16,6 +16,7 @@ from driftwarden.compare.elements import (
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.references import MASK
@@ -98,11 +99,7 @@ def mask_value(
 
 def strip_fingerprints(value: Any) -> Any:
     """Return a redacted value without the fingerprints of its masks, which differ in every scan."""
-    if isinstance(value, Mapping):
-        return {name: strip_fingerprints(item) for name, item in value.items()}
-    if isinstance(value, list):
-        return list(map(strip_fingerprints, value))
-    return _FINGERPRINT.sub("", value) if isinstance(value, str) else value
+    return map_leaves(value, lambda leaf: _FINGERPRINT.sub("", leaf) if isinstance(leaf, str) else leaf)
 
 
 def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
@@ -115,15 +112,13 @@ def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: Sec
 
 def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
     """Replace resolved secrets with their recorded references, and UNKNOWN with the mask."""
-    if isinstance(value, SecretText):
-        return baseline.originals.get(value, MASK)
-    if value is UNKNOWN:
-        return MASK
-    if isinstance(value, Mapping):
-        return {key: _restore_references(item, baseline) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_restore_references(item, baseline) for item in value]
-    return value
+
+    def restore(leaf: Any) -> Any:
+        if isinstance(leaf, SecretText):
+            return baseline.originals.get(leaf, MASK)
+        return MASK if leaf is UNKNOWN else leaf
+
+    return map_leaves(value, restore)
 
 
 def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Any:

@@ -48,7 +48,7 @@ def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
     (code,) = re.findall(r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     module = ModuleType("driftwarden.resources.services.ivs")
     monkeypatch.setitem(sys.modules, module.__name__, module)
-    monkeypatch.setattr(registry, "_MODULES", {"IVS": "ivs"})
+    monkeypatch.setattr(registry, "list_service_modules", lambda: frozenset({"ivs"}))
     exec(compile(code, str(PAGE), "exec"), vars(module))  # noqa: S102
     _clear_caches()
     yield module.CHANNEL

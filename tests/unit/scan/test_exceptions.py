@@ -12,13 +12,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import driftwarden
-from driftwarden.compare.severity.rules import RULE_IDS
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding, Kind, StackReport
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.reports.rule_text import format_ignore_rule
+from driftwarden.scan.rule_checks import list_rule_ids
 from tests.support.scanners import make_record, scan_offline
 from tests.unit.scan.test_elements import GROUP, MANAGED, SECRET, pair, rule
 
@@ -279,4 +279,4 @@ def test_every_built_in_rule_id_is_known() -> None:
     package = Path(driftwarden.__file__).parent
     files = (*package.glob("compare/severity/*.py"), *package.glob("scan/*.py"))
     source = "".join(file.read_text(encoding="utf-8") for file in files)
-    assert set(re.findall(r'"([A-Z]+-[A-Z0-9-]+|G\d)"', source)) <= RULE_IDS
+    assert set(re.findall(r'"([A-Z]+-[A-Z0-9-]+|G\d)"', source)) <= list_rule_ids()

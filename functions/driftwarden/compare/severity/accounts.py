@@ -18,9 +18,14 @@ from driftwarden.compare.severity.policies import (
     iter_conditions,
     iter_exemptions,
 )
+from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Severity, SeverityLevel
 
+# The account is not named, because the value may be a secret.
+_FOREIGN_ACCOUNT: Final = build_severity(
+    "A-ACCOUNT", SeverityLevel.CRITICAL, "another AWS account gets access, receives data or supplies code"
+)
 _EMBEDDED_ACCOUNT: Final = re.compile(
     r"arn:[\w*-]+:[\w*-]+:[\w*-]*:(\d{12}):"
     r"|\b(\d{12})\.dkr[.-]ecr"  # An image
@@ -52,9 +57,7 @@ def escalate_foreign_account(
     whole = difference.parent or difference
     if not foreign or foreign <= {*_find_accounts(to_plain_text(whole.expected), str(whole.path[-1]))}:
         return severity
-    # The account is not named, because the value may be a secret.
-    reason = "another AWS account gets access, receives data or supplies code"
-    return replace(severity, level=SeverityLevel.CRITICAL, reason=reason, rule="A-ACCOUNT")
+    return replace(_FOREIGN_ACCOUNT, controls=severity.controls)
 
 
 def _iter_grantees(statement: Statement) -> Iterator[tuple[str, Any]]:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from typing import Final
+
 from driftwarden.compare.severity.grants import classify_policies
 from driftwarden.compare.severity.policies import (
     extract_statements,
@@ -9,6 +12,11 @@ from driftwarden.compare.severity.policies import (
 )
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.resources.spec.children import Child, ChildCollection
+
+_CHILD: Final = Severity(level=SeverityLevel.MEDIUM, reason="a child resource was added", rule="ADD-CHILD")
+_PUBLIC_CHILD: Final = Severity(
+    level=SeverityLevel.CRITICAL, reason="open to the internet", rule="ADD-PUBLIC"
+)
 
 
 def classify_addition(collection: ChildCollection, child: Child) -> Severity:
@@ -24,6 +32,5 @@ def classify_addition(collection: ChildCollection, child: Child) -> Severity:
             classify_policies(policy_type, (), ABSENT, child) or (), key=lambda rated: rated.level.rank
         )
     if collection.is_public and collection.is_public(child):
-        reason = f"{collection.effect}, open to the internet"
-        return Severity(level=SeverityLevel.CRITICAL, reason=reason, rule="ADD-PUBLIC")
-    return Severity(level=collection.level, reason=collection.effect, rule="ADD-CHILD")
+        return replace(_PUBLIC_CHILD, reason=f"{collection.effect}, {_PUBLIC_CHILD.reason}")
+    return replace(_CHILD, level=collection.level, reason=collection.effect)

@@ -22,7 +22,7 @@ from driftwarden.compare.severity.security_groups import classify_egress, classi
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel
-from driftwarden.core.property_paths import replace_value
+from driftwarden.core.property_paths import iter_fields, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -216,18 +216,9 @@ def _iter_access_tags(record: ResourceState) -> Iterator[str]:
                 if prefix:
                     yield key.removeprefix(prefix)
     elif type_name in ("AWS::Backup::BackupSelection", "AWS::DLM::LifecyclePolicy"):
-        yield from _iter_condition_keys(record.properties)
-
-
-def _iter_condition_keys(value: Any) -> Iterator[str]:
-    if isinstance(value, Mapping):
-        for key, item in value.items():
+        for key, item in iter_fields(record.properties):
             if key in ("ConditionKey", "Key") and isinstance(item, str):
                 yield item.removeprefix("aws:ResourceTag/")
-            yield from _iter_condition_keys(item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from _iter_condition_keys(item)
 
 
 def _get_rank(severity: Severity) -> int:

@@ -7,7 +7,7 @@ from typing import Final
 from driftwarden.compare.severity.rule import matches_types
 from driftwarden.core.model import Severity, SeverityLevel
 
-_DELETION_RULES: Final = (
+DELETION_RULES: Final = (
     (
         "CloudTrail::Trail",
         "L-TRAIL",
@@ -49,6 +49,6 @@ _DELETION_RULES: Final = (
 def classify_deletion(resource_type: str) -> Severity:
     """Return the severity of deleting a resource of this type."""
     rule, level, reason, controls = next(
-        row[1:] for row in _DELETION_RULES if matches_types(resource_type, row[0])
+        row[1:] for row in DELETION_RULES if matches_types(resource_type, row[0])
     )
     return Severity(level=level, reason=reason, rule=rule, controls=controls)

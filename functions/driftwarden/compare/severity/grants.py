@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import filterfalse
 from typing import Any, Final
 
@@ -62,23 +63,72 @@ _AUDIT_SERVICES: Final = frozenset(
 )
 _RESTRICTIVE_POLICY_NAME: Final = re.compile("deny|quarantine|guardrail|mfa", re.IGNORECASE)
 """A managed policy's statements are not read, so only its name can show that it restricts."""
-# AWS managed policy name -> (rule id, level, reason, controls).
+_USER_POLICY: Final = build_severity(
+    "A-USERPOL", SeverityLevel.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
+)
+_ADMIN: Final = build_severity(
+    "A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"
+)
+_ESCALATION: Final = build_severity("A-ESC", SeverityLevel.CRITICAL, "the policy allows privilege escalation")
+_DATA_ACCESS: Final = build_severity(
+    "A-DATA", SeverityLevel.HIGH, "data can be read from any resource", "KMS.1 KMS.2"
+)
+_SERVICE_WILDCARD: Final = build_severity(
+    "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
+)
+_PLAIN_HTTP: Final = build_severity(
+    "P-S3-TLS", SeverityLevel.MEDIUM, "unencrypted HTTP requests are allowed", "S3.5 CIS-2.1.1"
+)
+_CONFUSED_DEPUTY: Final = build_severity(
+    "P-RES-SVC", SeverityLevel.HIGH, "a source restriction was removed (confused deputy risk)", "Lambda.1"
+)
+_BUCKET_ADMIN: Final = build_severity(
+    "P-S3-POL-X", SeverityLevel.HIGH, "a new principal can change bucket permissions", "S3.6"
+)
+_WIDER_RESOURCE_POLICY: Final = build_severity(
+    "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
+)
+_LOCKOUT: Final = build_severity("A-LOCKOUT", SeverityLevel.HIGH, "the policy denies everyone all access")
+_LOG_DELIVERY: Final = build_severity(
+    "L-DELIVERY", SeverityLevel.HIGH, "audit logs may no longer be delivered"
+)
+_PUBLIC_WRITE: Final = build_severity(
+    "P-S3-POL-W", SeverityLevel.CRITICAL, "the bucket is publicly writable", "S3.3"
+)
+_PUBLIC_READ: Final = build_severity(
+    "P-S3-POL-R", SeverityLevel.CRITICAL, "the bucket is publicly readable", "S3.2"
+)
+_PUBLIC_POLICY: Final = build_severity(
+    "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access"
+)
+_TRUSTS_ANYONE: Final = build_severity("A-TRUST-ANY", SeverityLevel.CRITICAL, "anyone can assume this role")
+_TRUSTS_FEDERATED: Final = build_severity(
+    "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
+)
+_TRUST_CONDITION: Final = build_severity(
+    "A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed"
+)
+_TRUSTS_ACCOUNT: Final = build_severity(
+    "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
+)
+_POWER_USER: Final = build_severity("A-POWER", SeverityLevel.HIGH, "power user access is granted")
+_NARROWER: Final = build_severity(
+    "A-NARROW", SeverityLevel.LOW, "fewer permissions than deployed: may break the application"
+)
+_REMOVED_DENY: Final = build_severity(
+    "A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened"
+)
+_WIDER: Final = build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
 _MANAGED_POLICY_RULES: Final = {
-    **dict.fromkeys(
-        ("AdministratorAccess", "IAMFullAccess"),
-        ("A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"),
-    ),
+    "AdministratorAccess": _ADMIN,
+    "IAMFullAccess": _ADMIN,
+    "PowerUserAccess": _POWER_USER,
     # These allow `iam:PutRolePolicy` or `sso:CreateAccountAssignment` on all resources.
-    **dict.fromkeys(
-        (
-            "AdministratorAccess-Amplify",
-            "AWSSSOMasterAccountAdministrator",
-            "AWSSSOMemberAccountAdministrator",
-        ),
-        ("A-ESC", SeverityLevel.CRITICAL, "the policy allows privilege escalation", ""),
-    ),
-    "PowerUserAccess": ("A-POWER", SeverityLevel.HIGH, "power user access is granted", ""),
+    "AdministratorAccess-Amplify": _ESCALATION,
+    "AWSSSOMasterAccountAdministrator": _ESCALATION,
+    "AWSSSOMemberAccountAdministrator": _ESCALATION,
 }
+"""By the name of an AWS managed policy."""
 
 
 def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -> list[Severity] | None:
@@ -124,17 +174,9 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
     for arn in live - recorded:
         name = arn.rsplit("/", 1)[-1]
         if name in _MANAGED_POLICY_RULES:
-            rule, level, reason, controls = _MANAGED_POLICY_RULES[name]
-            severities.append(build_severity(rule, level, reason, controls))
+            severities.append(_MANAGED_POLICY_RULES[name])
         elif resource_type == "AWS::IAM::User":
-            severities.append(
-                build_severity(
-                    "A-USERPOL",
-                    SeverityLevel.HIGH,
-                    "permissions are attached directly to a user",
-                    "IAM.2 CIS-1.14",
-                )
-            )
+            severities.append(_USER_POLICY)
         else:
             severities.append(_WIDER)
     is_unrestricted = recorded and not live and resource_type in _OPEN_WITHOUT_POLICY
@@ -145,41 +187,26 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
     return severities or ([_NARROWER] if recorded - live else [])
 
 
-_NARROWER: Final = build_severity(
-    "A-NARROW", SeverityLevel.LOW, "fewer permissions than deployed: may break the application"
-)
-_REMOVED_DENY: Final = build_severity(
-    "A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened"
-)
-_WIDER: Final = build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
-
-
 def _classify_identity_policy(
     resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
 ) -> Iterator[Severity]:
     if any(_is_admin(statement) for statement in added):
-        yield build_severity(
-            "A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"
-        )
+        yield _ADMIN
     if level := classify_new_escalation(recorded, live):
-        yield build_severity("A-ESC", level, "the policy allows privilege escalation")
+        yield replace(_ESCALATION, level=level)
     for statement in added:
         if applies_to_all_resources(statement) and any(
             matches_action(statement, action) for action in _DATA_READ_ACTIONS
         ):
-            controls = "KMS.1 KMS.2" if matches_action(statement, "kms:decrypt") else ""
-            yield build_severity("A-DATA", SeverityLevel.HIGH, "data can be read from any resource", controls)
+            yield (
+                _DATA_ACCESS
+                if matches_action(statement, "kms:decrypt")
+                else replace(_DATA_ACCESS, controls=())
+            )
         elif any(action.endswith(":*") for action in get_actions(statement)):
-            yield build_severity(
-                "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
-            )
+            yield _SERVICE_WILDCARD
         elif resource_type == "AWS::IAM::User":
-            yield build_severity(
-                "A-USERPOL",
-                SeverityLevel.HIGH,
-                "permissions are attached directly to a user",
-                "IAM.2 CIS-1.14",
-            )
+            yield _USER_POLICY
         else:
             yield _WIDER
 
@@ -194,9 +221,7 @@ def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[State
     denied = [[statement for statement in side if not is_allow(statement)] for side in (recorded, live)]
     lost = find_uncovered(*denied)
     if any(key == "aws:securetransport" for statement in lost for key, _ in iter_conditions(statement)):
-        yield build_severity(
-            "P-S3-TLS", SeverityLevel.MEDIUM, "unencrypted HTTP requests are allowed", "S3.5 CIS-2.1.1"
-        )
+        yield _PLAIN_HTTP
         lost = [
             statement
             for statement in lost
@@ -220,27 +245,16 @@ def _classify_resource_policy(
         elif get_principals_by_kind(statement, "Service") and _is_condition_removed(
             recorded, statement, _SOURCE_CONDITION_KEYS
         ):
-            yield build_severity(
-                "P-RES-SVC",
-                SeverityLevel.HIGH,
-                "a source restriction was removed (confused deputy risk)",
-                "Lambda.1",
-            )
+            yield _CONFUSED_DEPUTY
         elif resource_type == "AWS::S3::BucketPolicy" and any(
             matches_action(statement, action) for action in _BUCKET_ADMIN_ACTIONS
         ):
             if not get_principals(statement) <= recorded_principals:
-                yield build_severity(
-                    "P-S3-POL-X", SeverityLevel.HIGH, "a new principal can change bucket permissions", "S3.6"
-                )
+                yield _BUCKET_ADMIN
             else:
-                yield build_severity(
-                    "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
-                )
+                yield _WIDER_RESOURCE_POLICY
         else:
-            yield build_severity(
-                "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
-            )
+            yield _WIDER_RESOURCE_POLICY
 
 
 def _classify_blocked_access(recorded: Sequence[Statement], live: Sequence[Statement]) -> Iterator[Severity]:
@@ -248,9 +262,9 @@ def _classify_blocked_access(recorded: Sequence[Statement], live: Sequence[State
     revoked = find_uncovered(filter(is_allow, recorded), live)
     denied = find_uncovered(filterfalse(is_allow, live), recorded)
     if any(map(_denies_everything, denied)):
-        yield build_severity("A-LOCKOUT", SeverityLevel.HIGH, "the policy denies everyone all access")
+        yield _LOCKOUT
     if any(get_principals_by_kind(item, "Service") & _AUDIT_SERVICES for item in (*revoked, *denied)):
-        yield build_severity("L-DELIVERY", SeverityLevel.HIGH, "audit logs may no longer be delivered")
+        yield _LOG_DELIVERY
 
 
 def _denies_everything(statement: Statement) -> bool:
@@ -268,14 +282,10 @@ def _classify_public_statement(resource_type: str, statement: Statement) -> Seve
             for action in ("s3:putobject", "s3:deleteobject", "s3:putbucketpolicy")
         )
         if writes:
-            return build_severity(
-                "P-S3-POL-W", SeverityLevel.CRITICAL, "the bucket is publicly writable", "S3.3"
-            )
-        return build_severity("P-S3-POL-R", SeverityLevel.CRITICAL, "the bucket is publicly readable", "S3.2")
-    controls = _PUBLIC_CONTROLS.get(resource_type, "")
-    return build_severity(
-        "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access", controls
-    )
+            return _PUBLIC_WRITE
+        return _PUBLIC_READ
+    control = _PUBLIC_CONTROLS.get(resource_type)
+    return replace(_PUBLIC_POLICY, controls=(control,) if control else ())
 
 
 def _classify_trust_policy(
@@ -283,18 +293,17 @@ def _classify_trust_policy(
 ) -> Iterator[Severity]:
     for statement in added:
         if has_wildcard_principal(statement):
-            level = SeverityLevel.HIGH if restricts_callers(statement) else SeverityLevel.CRITICAL
-            yield build_severity("A-TRUST-ANY", level, "anyone can assume this role")
+            yield (
+                replace(_TRUSTS_ANYONE, level=SeverityLevel.HIGH)
+                if restricts_callers(statement)
+                else _TRUSTS_ANYONE
+            )
         elif get_principals_by_kind(statement, "Federated"):
-            yield build_severity(
-                "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
-            )
+            yield _TRUSTS_FEDERATED
         elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):
-            yield build_severity("A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed")
+            yield _TRUST_CONDITION
         else:
-            yield build_severity(
-                "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
-            )
+            yield _TRUSTS_ACCOUNT
 
 
 def _is_condition_removed(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
@@ -24,6 +24,23 @@ _EXTRA_RISKY_PORTS: Final = (
     *(137, 138, 139, 389, 636, 2049, 2181, 8020, 9092, 50070),  # File systems, directories and brokers
 )
 _WEB_PORTS: Final = (80, 443)
+_WIDER_EGRESS: Final = build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")
+_WIDER_INGRESS: Final = build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+_ADMIN_PORT: Final = build_severity(
+    "P-SG-ADMIN",
+    SeverityLevel.CRITICAL,
+    "admin port open to the internet",
+    "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4",
+)
+_RISKY_PORT: Final = build_severity(
+    "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
+)
+_WEB_PORT: Final = build_severity("P-SG-WEB", SeverityLevel.HIGH, "service reachable from the internet")
+_OTHER_PORT: Final = build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
+_METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")
+_NARROWER: Final = build_severity(
+    "P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients"
+)
 _MAX_PORT: Final = 65535
 _PEER_FIELDS: Final = (
     "SourceSecurityGroupId",
@@ -105,38 +122,30 @@ def classify_egress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live egress rules."""
     old_rules, new_rules = _parse_rules(before), _parse_rules(after)
     if _find_added(old_rules, new_rules):
-        return [build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")]
+        return [_WIDER_EGRESS]
     return _classify_not_widened(old_rules, new_rules)
 
 
 def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
     if not rule.is_public:
-        return build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+        return _WIDER_INGRESS
     if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
-        controls = "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4"
-        return build_severity(
-            "P-SG-ADMIN", SeverityLevel.CRITICAL, "admin port open to the internet", controls
-        )
+        return _ADMIN_PORT
     if rule.includes_any_port(_RISKY_PORTS):
-        return build_severity(
-            "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
-        )
+        return _RISKY_PORT
     if rule.includes_any_port(_EXTRA_RISKY_PORTS):
-        return build_severity("P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet")
+        return replace(_RISKY_PORT, controls=())
     if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
-        level = SeverityLevel.MEDIUM if was_public else SeverityLevel.HIGH
-        return build_severity("P-SG-WEB", level, "service reachable from the internet")
-    return build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
+        return replace(_WEB_PORT, level=SeverityLevel.MEDIUM) if was_public else _WEB_PORT
+    return _OTHER_PORT
 
 
 def _classify_not_widened(
     old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]
 ) -> list[Severity]:
     if _find_added(new_rules, old_rules):
-        return [
-            build_severity("P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients")
-        ]
-    return [build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")]
+        return [_NARROWER]
+    return [_METADATA]
 
 
 def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:

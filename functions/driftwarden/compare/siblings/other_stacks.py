@@ -30,7 +30,7 @@ from driftwarden.core.model import (
     ResourceState,
     StackRef,
 )
-from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import parse_resource_name
@@ -245,11 +245,7 @@ def _iter_possible_properties(properties: Properties, target: str) -> Iterator[P
 
 
 def _replace_hidden(value: Any, text: str) -> Any:
-    if isinstance(value, Mapping):
-        return {key: _replace_hidden(item, text) for key, item in value.items()}
-    if isinstance(value, list):
-        return [_replace_hidden(item, text) for item in value]
-    return text if is_hidden(value) else value
+    return map_leaves(value, lambda leaf: text if is_hidden(leaf) else leaf)
 
 
 def _replace_at(parent: Any, path: tuple[str, ...], value: Any) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_nodes
 
 _COMPUTE: Final = ("AWS::EC2::", "AWS::AutoScaling::", "AWS::ElasticLoadBalancing")
 
@@ -45,6 +46,4 @@ def is_aws_managed_tag(key: str, record: ResourceState) -> bool:
 
 
 def _contains_key(value: Any, key: str) -> bool:
-    if isinstance(value, Mapping):
-        return key in value or _contains_key(list(value.values()), key)
-    return any(_contains_key(item, key) for item in value) if isinstance(value, list) else bool(value == key)
+    return any(key in node if isinstance(node, Mapping) else node == key for node in iter_nodes(value))

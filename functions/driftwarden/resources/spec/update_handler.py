@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
+from driftwarden.core.property_paths import iter_fields
+
 Model: TypeAlias = dict[str, Any]
 """All properties of a resource, as a Cloud Control handler receives them."""
 
@@ -48,9 +50,4 @@ def drop_fields(target: Model, *names: str) -> None:
 
 def find_objects(value: Any, name: str) -> list[Model]:
     """Return the objects that are stored under the key `name`, at any depth."""
-    if isinstance(value, list):
-        return [found for item in value for found in find_objects(item, name)]
-    if not isinstance(value, Mapping):
-        return []
-    own = [value[name]] if isinstance(value.get(name), dict) else []
-    return own + find_objects(list(value.values()), name)
+    return [item for key, item in iter_fields(value) if key == name and isinstance(item, dict)]

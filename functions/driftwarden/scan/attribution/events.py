@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import parse_resource_name
@@ -207,7 +208,7 @@ def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
 
 
 def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
-    references = set(walk_strings(get_resource_references(record)))
+    references = set(iter_strings(get_resource_references(record)))
     return references | {
         parse_resource_name(value) for value in references if value.startswith(("arn:", "/hostedzone/"))
     }
@@ -226,7 +227,7 @@ def _rate_addition(
         operation.endswith("Attributes") and "'Policy'" not in str(record.get("requestParameters"))
     ):
         return None
-    values = set(walk_strings([record.get("requestParameters"), record.get("responseElements")]))
+    values = set(iter_strings([record.get("requestParameters"), record.get("responseElements")]))
     return "exact" if any(path[-1] in values for path in paths) else "operation"
 
 
@@ -257,15 +258,6 @@ def _walk_fields(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
     elif isinstance(value, list):
         for item in value:
             yield from _walk_fields(item, depth + 1)
-
-
-def walk_strings(value: Any, depth: int = 0) -> Iterator[str]:
-    """Yield every string in a JSON value, excluding object keys."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, Mapping | list) and depth <= _MAX_DEPTH:
-        for item in value.values() if isinstance(value, Mapping) else value:
-            yield from walk_strings(item, depth + 1)
 
 
 def _describe_principal(identity: Mapping[str, Any]) -> str:

@@ -13,6 +13,7 @@ from typing import Final, Literal
 from pydantic import Field
 
 from driftwarden.core.model import ResourceState, SourceKind, StackId, StackState
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import get_versioned
@@ -24,7 +25,6 @@ from driftwarden.scan.attribution.events import (
     get_event_region,
     get_event_source,
     get_resource_names,
-    walk_strings,
 )
 
 _HASH_LENGTH: Final = 16
@@ -147,7 +147,7 @@ def hash_identifier(text: str) -> str:
 
 def hash_mentioned_identifiers(value: object) -> frozenset[str]:
     """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
-    short = [text for text in walk_strings(value) if len(text) <= _MAX_NAME_LENGTH]
+    short = [text for text in iter_strings(value) if len(text) <= _MAX_NAME_LENGTH]
     return frozenset(
         hash_identifier(part) for text in short for part in (text, *_SEPARATORS.split(text)) if part
     )
@@ -195,7 +195,7 @@ def _iter_parent_names(
     if "|" in record.physical_id:
         return
     source = get_event_source(record.resource_type)
-    parent_ids = {by_identifier.get((source, text)) for text in walk_strings(record.properties)}
+    parent_ids = {by_identifier.get((source, text)) for text in iter_strings(record.properties)}
     for logical_id in parent_ids - {None, record.logical_id}:
         if logical_id is not None:
             yield own_names[logical_id]

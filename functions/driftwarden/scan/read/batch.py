@@ -15,6 +15,7 @@ from typing import Any, Final, TypeAlias
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.context import ReadAccess, ReadContext
@@ -150,8 +151,4 @@ def _join_item(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> 
 
 
 def _insert_names(names: list[str], template: Any) -> Any:
-    if template is RESOURCE_NAMES:
-        return names
-    if isinstance(template, Mapping):
-        return {key: _insert_names(names, value) for key, value in template.items()}
-    return [_insert_names(names, value) for value in template] if isinstance(template, list) else template
+    return map_leaves(template, lambda leaf: names if leaf is RESOURCE_NAMES else leaf)

@@ -17,6 +17,7 @@ from driftwarden.core.model import (
     ReadResult,
     UnsupportedResource,
 )
+from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
@@ -106,11 +107,10 @@ def _needs_only_main(call: Call, names: Collection[str]) -> bool:
 
 
 def _references_none(template: Any, names: Collection[str]) -> bool:
-    if isinstance(template, Mapping):
-        return all(_references_none(value, names) for value in template.values())
-    if isinstance(template, list | tuple):
-        return all(_references_none(value, names) for value in template)
-    return not callable(template) and not any(f"{{{name}" in str(template) for name in names)
+    prefixes = [f"{{{name}" for name in names]
+    return not any(map(callable, iter_nodes(template))) and not any(
+        prefix in text for text in iter_strings(template) for prefix in prefixes
+    )
 
 
 def read_property(name: str, prop: Prop, context: ReadContext) -> Any:

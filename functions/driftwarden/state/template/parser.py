@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.formatting.names import format_untrusted
+from driftwarden.core.property_paths import iter_fields
 
 MAX_DEPTH: Final = 100
 _MAX_NODES: Final = 500_000
@@ -78,10 +79,7 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
 
 
 def _has_macro_call(value: Any) -> bool:
-    if isinstance(value, Mapping):
-        is_call = any(key.startswith(("Fn::Transform", "Fn::ForEach")) for key in value)
-        return is_call or any(map(_has_macro_call, value.values()))
-    return isinstance(value, list) and any(map(_has_macro_call, value))
+    return any(key.startswith(("Fn::Transform", "Fn::ForEach")) for key, _ in iter_fields(value))
 
 
 def _get_section(document: Mapping[str, Any], name: str) -> Mapping[str, Any]:

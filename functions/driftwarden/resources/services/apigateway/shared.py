@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers, get_text
-from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import Write
 
@@ -15,11 +14,9 @@ NOT_FOUND_CODES: Final = ("NotFoundException",)
 REST_API: Final = "{props.RestApiId}"
 
 
-def build_patch_write(
-    operation: str, params: Mapping[str, str], check: Callable[[ResourceUpdate], None] | None = None
-) -> Write:
+def build_patch_write(operation: str, params: Mapping[str, str]) -> Write:
     """Declare an API Gateway update that takes `patchOperations`."""
-    return Write(operation, params, style="changes", request_path="patchOperations", check=check)
+    return Write(operation, params, style="changes", request_path="patchOperations")
 
 
 def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, ...]]:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
     map_items,
@@ -125,11 +126,7 @@ def _group_by_role(
 
 def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
     """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
-    if isinstance(response, Mapping):
-        return {name: _restore_cluster_placeholder(value, cluster) for name, value in response.items()}
-    if isinstance(response, list):
-        return [_restore_cluster_placeholder(value, cluster) for value in response]
-    return "${emr.clusterId}" if response == cluster else response
+    return map_leaves(response, lambda leaf: "${emr.clusterId}" if leaf == cluster else leaf)
 
 
 def _read_uncaptured_fields(
