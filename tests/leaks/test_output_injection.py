@@ -19,6 +19,7 @@ from driftwarden.core.findings import (
     Gap,
     GapCause,
     Kind,
+    RedactedResource,
     ResourceResult,
     StackReport,
     Suppression,
@@ -31,6 +32,7 @@ from driftwarden.core.model import (
     SeverityLevel,
     StackRef,
 )
+from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.secrets import Redactor
 from tests.leaks.harness import STACK, LeakHarness, Outputs, build_client_error
 
@@ -64,14 +66,16 @@ def build_report(text: str) -> StackReport:
     finding = Finding(
         logical_id=text,
         resource_type=text,
-        path=(text,),
-        expected=[text],
-        live=[text, {text: text}],
+        path=RedactedPath((text,)),
+        expected=mark_redacted([text]),
+        live=mark_redacted([text, {text: text}]),
         severity=Severity(level=SeverityLevel.HIGH, reason=text, rule=""),
     )
     findings = (
         *(replace(finding, kind=kind) for kind in Kind),
-        replace(finding, path=(text, 0), expected=text, live=text),
+        replace(
+            finding, path=RedactedPath((text, 0)), expected=mark_redacted(text), live=mark_redacted(text)
+        ),
         replace(finding, suppression=Suppression(kind=SuppressionKind.RULE, reason=text, by=text)),
     )
     resource = ResourceResult(
@@ -82,7 +86,9 @@ def build_report(text: str) -> StackReport:
         cause=NotComparedCause.REFUSED,
         reason=text,
     )
-    return StackReport(ref=StackRef(text, text), findings=findings, resources=(resource,), warnings=(text,))
+    return StackReport(
+        ref=StackRef(text, text), findings=findings, resources=(RedactedResource(resource),), warnings=(text,)
+    )
 
 
 def plant_hostile(harness: LeakHarness, text: str) -> None:

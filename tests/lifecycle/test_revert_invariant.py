@@ -110,7 +110,7 @@ def create_drifted_stack(
 
 
 def ignore_randomly(sandbox: Sandbox, rng: random.Random) -> list[Location]:
-    drift = [(f.logical_id, f.path) for f in sandbox.scan().findings]
+    drift: list[Location] = [(f.logical_id, f.path) for f in sandbox.scan().findings]
     ignored = rng.sample(drift, len(drift) // 4)
     rules = "".join(
         f'[[ignore]]\nlogical_id = "{name}"\npath = {json.dumps(format_path(path))}\nreason = "intended"\n'
@@ -163,8 +163,12 @@ def check_random_revert(
         sandbox.source = open_source(SourceKind.CLOUDFORMATION, sandbox.clients)
     ignored = ignore_randomly(sandbox, rng)
     plan = sandbox.plan()
-    changes = [(step.logical_id, c.path_segments) for step in plan.resources for c in step.changes]
-    removals = [(entry.logical_id, i.path_segments) for entry in plan.removals for i in entry.removable]
+    changes: list[Location] = [
+        (step.logical_id, c.path_segments) for step in plan.resources for c in step.changes
+    ]
+    removals: list[Location] = [
+        (entry.logical_id, i.path_segments) for entry in plan.removals for i in entry.removable
+    ]
     changes, removals = (rng.sample(entries, (len(entries) + 1) // 2) for entries in (changes, removals))
     before = copy.deepcopy(cloud)
 

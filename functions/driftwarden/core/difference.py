@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
 
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Path, Severity
+from driftwarden.core.redacted import NO_PATH, RedactedPath
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,12 +27,12 @@ class Difference:
     """
 
     path: Path = field(repr=False)
-    expected: Any = field(default=ABSENT, repr=False)
-    live: Any = field(default=ABSENT, repr=False)
+    expected: object = field(default=ABSENT, repr=False)
+    live: object = field(default=ABSENT, repr=False)
     kind: Kind = Kind.MODIFIED
     source: Source = Source.NONE
     parent: Difference | None = field(default=None, compare=False, repr=False)
-    printed_path: Path = field(default=(), compare=False)
+    printed_path: RedactedPath = field(default=NO_PATH, compare=False)
     severity: Severity | None = field(default=None, compare=False)
     suppression: Suppression | None = None
     revertible: bool = True

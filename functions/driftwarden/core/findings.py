@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, Literal, TypeAlias
+from typing import Literal, NewType, TypeAlias
 
 from driftwarden.core.finding_status import FindingStatus
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path, StackRef, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome, Path, StackRef, StateOrigin
+from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
 from driftwarden.core.severity import Severity, SeverityLevel
 
 UndeclaredMode: TypeAlias = Literal["report", "drift", "ignore"]
@@ -81,11 +82,11 @@ class Finding:
 
     logical_id: str
     resource_type: str
-    path: Path = ()
+    path: RedactedPath = NO_PATH
     kind: Kind = Kind.MODIFIED
     source: Source = Source.NONE
-    expected: Any = ABSENT
-    live: Any = ABSENT
+    expected: Redacted = NO_VALUE
+    live: Redacted = NO_VALUE
     severity: Severity
     suppression: Suppression | None = None
     revertible: bool = True
@@ -148,11 +149,15 @@ class ResourceResult:
     references_unresolved: bool = False
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
-    lists: Mapping[Path, tuple[Any, Any]] = field(default_factory=dict, compare=False, repr=False)
+    lists: Mapping[Path, tuple[Redacted, Redacted]] = field(default_factory=dict, compare=False, repr=False)
 
     def list_gaps(self, cause: GapCause) -> list[Gap]:
         """Return the gaps with one cause."""
         return [gap for gap in self.gaps if gap.cause is cause]
+
+
+RedactedResource = NewType("RedactedResource", ResourceResult)
+"""A result whose ids, reasons and gap paths were redacted, which must wait until all secrets are known."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -201,7 +206,7 @@ class StackReport:
 
     ref: StackRef
     findings: tuple[Finding, ...] = ()
-    resources: tuple[ResourceResult, ...] = ()
+    resources: tuple[RedactedResource, ...] = ()
     policy: DriftPolicy = field(default_factory=DriftPolicy)
     origin: StateOrigin | None = None
     warnings: tuple[str, ...] = ()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
 
 from driftwarden.compare.elements import get_element, get_property, has_pairs, is_list_element, unwrap_pair
 from driftwarden.core.difference import Difference
@@ -11,10 +10,12 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
 from driftwarden.predeploy.report import Prediction, Verdict
 from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK, ResolvedBaseline, build_finding, mask_value, resolve_baseline
+from driftwarden.secrets.findings import MASKED_VALUE
 
 
 def build_prediction(
@@ -33,12 +34,12 @@ def build_prediction(
         new: The resource's new declaration, if it has one.
         decision: The verdict and its reason.
     """
-    redactor, path, value = scanner.resolver.redactor, difference.path, ABSENT
+    redactor, path, value = scanner.resolver.redactor, difference.path, NO_VALUE
     if new and path and difference.kind is not Kind.ADDITION:
         baseline = resolve_baseline(new, scanner.state, scanner.resolver)
         value = _mask_new_value(result, difference, new, baseline)
         if baseline.mask is not None:
-            masked = build_finding(replace(difference, printed_path=()), baseline, new)
+            masked = build_finding(replace(difference, printed_path=NO_PATH), baseline, new)
             if _has_more_masks(masked, result.redact(difference)):
                 difference = replace(difference, hides_values=True, printed_path=masked.path)
     finding = result.redact(difference)
@@ -53,11 +54,11 @@ def build_prediction(
 
 def _mask_new_value(
     result: ResourceScanResult, difference: Difference, new: ResourceState, baseline: ResolvedBaseline
-) -> Any:
+) -> Redacted:
     path = difference.path
     value = get_element(new.resource_type, new.properties, path)
     if value is ABSENT:
-        return value
+        return NO_VALUE
     masked = mask_value(path, value, replace(baseline, mask=None), new)
     old = result.resolved_baseline
     is_secret = difference.hides_values or (
@@ -67,7 +68,7 @@ def _mask_new_value(
         != mask_value(path, value, replace(old, mask=None), new)
     )
     if is_secret:
-        return MASK
+        return MASKED_VALUE
     return unwrap_pair(masked) if has_pairs(get_property(new.resource_type, path[:-1])) else masked
 
 
@@ -75,15 +76,18 @@ def _has_more_masks(finding: Finding, other: Finding) -> bool:
     return str(finding.live).count(MASK) > str(other.live).count(MASK)
 
 
-def _advise(result: ResourceScanResult, difference: Difference, finding: Finding) -> tuple[str, Any]:
+def _advise(result: ResourceScanResult, difference: Difference, finding: Finding) -> tuple[str, Redacted]:
     """Return how to keep an edit, and the value to declare for that."""
     path, live = finding.path, finding.live
     if finding.kind is Kind.DELETED:
-        return "remove the resource from the template, or give it a new logical id to create it again", ABSENT
+        return (
+            "remove the resource from the template, or give it a new logical id to create it again",
+            NO_VALUE,
+        )
     if path == (CODE_HASH,):
-        return "copy the live code (`aws lambda get-function`) into the function's source", ABSENT
+        return "copy the live code (`aws lambda get-function`) into the function's source", NO_VALUE
     if live is ABSENT:
-        return f"remove {format_path(path)} from the template", ABSENT
+        return f"remove {format_path(path)} from the template", NO_VALUE
     note = f" (with a secret reference in place of {MASK})" if MASK in str(live) else ""
     if finding.kind is Kind.ADDITION:
         addition = result.children.additions.get(difference.path) if result.children else None

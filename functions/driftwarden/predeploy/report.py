@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any
 
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, SeverityLevel, StackRef
+from driftwarden.core.model import SeverityLevel, StackRef
+from driftwarden.core.redacted import NO_VALUE, Redacted
 
 
 class Verdict(StrEnum):
@@ -40,9 +40,9 @@ class Prediction:
     finding: Finding
     verdict: Verdict
     reason: str
-    new: Any = ABSENT
+    new: Redacted = NO_VALUE
     advice: str = ""
-    template_value: Any = ABSENT
+    template_value: Redacted = NO_VALUE
 
     @property
     def rank(self) -> tuple[int, int]:

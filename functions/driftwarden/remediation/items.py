@@ -14,10 +14,10 @@ from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json, shorten
 from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
+from driftwarden.core.redacted import NO_VALUE
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.dependents import Dependent
 from driftwarden.remediation.plan_models import (
@@ -81,7 +81,7 @@ class ItemBuilder:
         safeguard = None if method.cannot else self._assess(removed, ABSENT, dependents, removal=True)
         warnings = tuple(text for text in method.warnings if not safeguard or text != safeguard.consequence)
         return PlannedRemoval.from_finding(
-            replace(finding, expected=ABSENT),
+            replace(finding, expected=NO_VALUE),
             how=method.how,
             cannot=method.cannot,
             warnings=warnings,
@@ -93,12 +93,11 @@ class ItemBuilder:
     def _describe_dependents(self, dependents: Sequence[Dependent]) -> dict[str, Any]:
         changes = []
         for dependent in dependents:
-            fields = {"path": format_path(dependent.path), "reason": dependent.reason}
-            if dependent.value is not UNKNOWN:
-                finding = self._result.redact(_to_difference(dependent))
-                sides = {"from": finding.live, "to": finding.expected}
-                fields |= {name: to_json_value(side) for name, side in sides.items() if side is not ABSENT}
-            changes.append(DependentChange.model_validate(fields))
+            is_known = dependent.value is not UNKNOWN
+            finding = self._result.redact(
+                _to_difference(dependent) if is_known else Difference(path=dependent.path)
+            )
+            changes.append(DependentChange.from_finding(finding, dependent.reason))
         return {"dependents": tuple(changes)} if changes else {}
 
     def _describe_follow_ups(self, difference: Difference) -> dict[str, Any]:

@@ -13,14 +13,18 @@ from typing import Any, NamedTuple, Self, TypeVar
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
 from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import ABSENT, SeverityLevel, SourceKind, StackRef, StateOrigin
+from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.digest import compute_digest
 from driftwarden.secrets.findings import strip_fingerprints
+
+_NULL: Any = None
+"""The default of an omitted value. `model_fields_set` tells it from an explicit null."""
 
 
 class RefusalKind(StrEnum):
@@ -52,16 +56,27 @@ class RevertStatus(StrEnum):
         return self in (RevertStatus.REVERTED, RevertStatus.UNCONFIRMED)
 
 
+def _dump_change(finding: Finding) -> dict[str, Any]:
+    sides = {"from": finding.live, "to": finding.expected}
+    present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
+    return {"path": format_path(finding.path), **present}
+
+
 class DependentChange(ExtensibleModel):
     """A value that must change together with a plan item.
 
     `to` is omitted if the value is removed. Both sides are omitted if AWS chooses the new value.
     """
 
-    path: str
-    from_: Any = Field(default=None, alias="from")
-    to: Any = None
+    path: PrintedPath
+    from_: Redacted = Field(default=_NULL, alias="from")
+    to: Redacted = _NULL
     reason: str
+
+    @classmethod
+    def from_finding(cls, finding: Finding, reason: str) -> Self:
+        """Create a change that goes from the live value to the expected value."""
+        return cls.model_validate({**_dump_change(finding), "reason": reason})
 
     @property
     def description(self) -> str:
@@ -82,7 +97,7 @@ class PlanItem(ExtensibleModel):
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
     """
 
-    path: str
+    path: PrintedPath
     severity: SeverityLevel | None = None
     reason: str = ""
     details: tuple[str, ...] = ()
@@ -93,14 +108,12 @@ class PlanItem(ExtensibleModel):
     @classmethod
     def from_finding(cls, finding: Finding, **fields: Any) -> Self:
         """Create an item that goes from the live value to the expected value."""
-        sides = {"from": finding.live, "to": finding.expected}
-        present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
-        return cls.model_validate({"path": format_path(finding.path), **present, **fields})
+        return cls.model_validate({**_dump_change(finding), **fields})
 
     @property
-    def path_segments(self) -> Path:
+    def path_segments(self) -> RedactedPath:
         """The redacted path, as its finding has it."""
-        return parse_path(self.path)
+        return parse_printed_path(self.path)
 
     @property
     def rank(self) -> int:
@@ -122,8 +135,8 @@ class PlanItem(ExtensibleModel):
 class PlannedChange(PlanItem):
     """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
 
-    from_: Any = Field(default=None, alias="from")
-    to: Any = None
+    from_: Redacted = Field(default=_NULL, alias="from")
+    to: Redacted = _NULL
 
     @property
     def live(self) -> Any:
@@ -226,7 +239,7 @@ class RemovalMethod(NamedTuple):
 class PlannedRemoval(PlanItem):
     """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`)."""
 
-    from_: Any = Field(default=None, alias="from")
+    from_: Redacted = Field(default=_NULL, alias="from")
     how: str
     cannot: str
     warnings: tuple[str, ...]
@@ -258,7 +271,7 @@ class PlanRisk(ExtensibleModel):
     """A rated consequence of a planned change or removal, such as a weakened protection."""
 
     logical_id: str
-    path: str
+    path: PrintedPath
     removal: bool
     severity: SeverityLevel
     reason: str

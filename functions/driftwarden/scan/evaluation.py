@@ -17,6 +17,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.model import Outcome, Path
+from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.scan.identifiers import add_identifiers
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
@@ -114,7 +115,7 @@ def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
         if path and isinstance(path[-1], str):
             keys = taken.setdefault(path[:-1], set())
             keys.add(key := make_unique(path[-1], keys))
-            path = (*path[:-1], key)
+            path = RedactedPath((*path[:-1], key))
         yield replace(difference, printed_path=path)
 
 

@@ -32,6 +32,7 @@ from driftwarden.core.model import (
     UnsupportedResource,
 )
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference
@@ -103,7 +104,7 @@ class ResourceScanResult:
             difference = replace(difference, expected=expected, live=live)
         return build_finding(difference, self.resolved_baseline or ResolvedBaseline(values={}), self.record)
 
-    def mask_path(self, difference: Difference) -> Path:
+    def mask_path(self, difference: Difference) -> RedactedPath:
         """Return the path of a difference without secrets."""
         return mask_path(difference, self.resolved_baseline or ResolvedBaseline(values={}), self.record)
 

@@ -244,24 +244,20 @@ def create_resource_scanner(
 def _evaluate_stack(
     scanner: ResourceScanner, found: Sequence[ResourceScanResult], settings: ScanSettings, usage: RuleUsage
 ) -> StackScanDetails:
-    state, only = scanner.state, settings.only
+    state, only, redactor = scanner.state, settings.only, scanner.resolver.redactor
     evaluator = StackEvaluator(scanner, settings.ignore, only, usage)
     results = tuple(map(evaluator.evaluate, found))
     unread = [evaluator.evaluate(r) for r in _iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
+    warnings = (*state.warnings, *([PARTIAL_SCAN_WARNING] if only else ()), *evaluator.iter_warnings(ordered))
     report = StackReport(
         ref=state.ref,
         findings=tuple(finding for result in ordered for finding in result.findings),
-        resources=tuple(result.resource for result in ordered),
+        resources=tuple(redactor.redact_resource(result.resource) for result in ordered),
         policy=settings.policy,
         origin=state.origin,
-        warnings=(
-            *state.warnings,
-            *([PARTIAL_SCAN_WARNING] if only else ()),
-            *evaluator.iter_warnings(ordered),
-        ),
+        warnings=tuple(map(redactor.redact_text, warnings)),
     )
-    report = scanner.resolver.redactor.redact_report(report)
     return StackScanDetails(scanner=scanner, settings=settings, results=results, report=report)
 
 

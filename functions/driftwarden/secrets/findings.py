@@ -17,11 +17,13 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
 from driftwarden.core.property_paths import map_leaves
+from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
+MASKED_VALUE: Final = mark_redacted(MASK)
 _FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")
 _UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
 _CHILD_PATH: Final = ("Child",)
@@ -46,7 +48,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
     if has_pairs(get_property(record.resource_type, path[:-1])):
         expected, live = unwrap_pair(expected), unwrap_pair(live)
     if difference.hides_values:
-        expected, live = (value if value is ABSENT else MASK for value in (expected, live))
+        expected, live = (NO_VALUE if value is ABSENT else MASKED_VALUE for value in (expected, live))
     return Finding(
         logical_id=record.logical_id,
         resource_type=record.resource_type,
@@ -63,7 +65,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
     )
 
 
-def mask_path(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> Path:
+def mask_path(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> RedactedPath:
     """Return a difference's path without secrets. An element's key shows no more than the masked element."""
     path, is_removed = difference.path, difference.live is ABSENT
     prop, element = (
@@ -74,12 +76,13 @@ def mask_path(difference: Difference, baseline: ResolvedBaseline, record: Resour
         masked = mask_value(path, element, baseline, record, is_expected=is_removed)
         if (key := get_element_key(prop, masked)) != get_element_key(prop, element):
             path = (*path[:-1], strip_fingerprints(key or MASK))
-    return tuple(_redact_path_segment(part, baseline) for part in path)
+    keys = baseline.original_keys
+    return baseline.redactor.redact_path(tuple(keys.get(k, k) if isinstance(k, str) else k for k in path))
 
 
 def mask_value(
     path: Path, value: Any, baseline: ResolvedBaseline, record: ResourceState, *, is_expected: bool = False
-) -> Any:
+) -> Redacted:
     """Return one value with its secrets masked, as `build_finding` does.
 
     Args:
@@ -91,7 +94,7 @@ def mask_value(
     """
     if is_list_element(get_property(record.resource_type, path[:-1]), value):
         masked = mask_value(path[:-1], [value], baseline, record, is_expected=is_expected)
-        return masked[0] if isinstance(masked, list) else MASK
+        return mark_redacted(masked[0]) if isinstance(masked, list) else MASKED_VALUE
     mask = get_mask_at(baseline.mask, path)
     masked = _mask_expected(path, value, baseline, mask) if is_expected else apply_mask(value, mask)
     return _redact_value(masked, path, baseline, record)
@@ -121,9 +124,9 @@ def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
     return map_leaves(value, restore)
 
 
-def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Any:
+def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Redacted:
     if value is ABSENT:
-        return value
+        return NO_VALUE
 
     def format_mask(credential: Any) -> str:
         return f"{MASK} (#{baseline.redactor.fingerprint(credential)})"
@@ -144,11 +147,3 @@ def _restore_keys(value: Any, keys: Mapping[str, str]) -> Any:
     if isinstance(value, list | tuple):
         return [_restore_keys(item, keys) for item in value]
     return value
-
-
-def _redact_path_segment(part: str | int, baseline: ResolvedBaseline) -> str | int:
-    return (
-        baseline.redactor.redact_text(baseline.original_keys.get(part, part))
-        if isinstance(part, str)
-        else part
-    )

@@ -16,9 +16,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, TypeVar
 
 from driftwarden.aws.console import decode_console_url
-from driftwarden.core.findings import ResourceResult, StackReport, Suppression
+from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport, Suppression
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Path, SecretText, Severity
+from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
 from driftwarden.secrets.encodings import generate_variants
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH, is_distinctive
@@ -111,8 +112,11 @@ class Redactor:
         """Redact a string and escape its control characters for a terminal, log or alert."""
         return escape_controls(self.redact_text(text))
 
-    def redact(self, value: Any) -> Any:
+    def redact(self, value: object) -> Redacted:
         """Return a redacted copy of a JSON value. Map keys and numbers are redacted too."""
+        return mark_redacted(self._redact_json(value))
+
+    def _redact_json(self, value: object) -> object:
         if isinstance(value, SecretText):
             return MASK
         if isinstance(value, str):
@@ -125,22 +129,22 @@ class Redactor:
             return MASK if str(value) in self._known_values and is_distinctive(str(value)) else value
         return value
 
-    def redact_path(self, path: Path) -> Path:
+    def redact_path(self, path: Path) -> RedactedPath:
         """Return the path with its keys redacted."""
-        return tuple(self.redact_text(part) if isinstance(part, str) else part for part in path)
+        return RedactedPath(tuple(self.redact_text(key) if isinstance(key, str) else key for key in path))
 
     def redact_reason(self, item: _Reasoned) -> _Reasoned:
         """Redact the reason, which can include free text from a user. Unchanged objects stay shared."""
         reason = self.redact_text(item.reason)
         return item if reason == item.reason else dataclasses.replace(item, reason=reason)
 
-    def redact_resource(self, resource: ResourceResult) -> ResourceResult:
+    def redact_resource(self, resource: ResourceResult) -> RedactedResource:
         """Return the result with its physical id, console link, reason and gaps redacted."""
         physical_id = self.redact_text(resource.physical_id)
         has_secret = physical_id != resource.physical_id or self._find_secret_spans(
             decode_console_url(resource.console_url)
         )
-        return dataclasses.replace(
+        redacted = dataclasses.replace(
             resource,
             physical_id=physical_id,
             construct_path=self.redact_text(resource.construct_path),
@@ -151,6 +155,7 @@ class Redactor:
                 for gap in resource.gaps
             ),
         )
+        return RedactedResource(redacted)
 
     def redact_report(self, report: StackReport) -> StackReport:
         """Return the report with its resources and warnings redacted. Findings are created redacted.

@@ -7,7 +7,15 @@ from dataclasses import replace
 import pytest
 
 from driftwarden.core.exit_codes import compute_exit_code
-from driftwarden.core.findings import Finding, Kind, ResourceResult, StackReport, Suppression, SuppressionKind
+from driftwarden.core.findings import (
+    Finding,
+    Kind,
+    RedactedResource,
+    ResourceResult,
+    StackReport,
+    Suppression,
+    SuppressionKind,
+)
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, StackRef
 
 FINDING = Finding(
@@ -21,7 +29,11 @@ def _status(*verdicts: tuple[Outcome, NotComparedCause | None]) -> int:
         StackReport(
             ref=StackRef("Shop", "us-east-1"),
             findings=(FINDING,) if outcome in (Outcome.DRIFTED, Outcome.DELETED) else (),
-            resources=(ResourceResult(logical_id="A", resource_type="T", outcome=outcome, cause=cause),),
+            resources=(
+                RedactedResource(
+                    ResourceResult(logical_id="A", resource_type="T", outcome=outcome, cause=cause)
+                ),
+            ),
         )
         for outcome, cause in verdicts
     )

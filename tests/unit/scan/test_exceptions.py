@@ -16,6 +16,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding, Kind, StackReport
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.rule_checks import list_rule_ids
@@ -194,7 +195,9 @@ VALUES = st.recursive(
 
 @given(TEXT, VALUES | st.just(ABSENT))
 def test_printed_rule_is_valid_for_any_key_and_value(key: str, live: Any) -> None:
-    finding = Finding(logical_id="It", resource_type="T", path=("A", key), live=live, severity=HIGH)
+    finding = Finding(
+        logical_id="It", resource_type="T", path=RedactedPath(("A", key)), live=live, severity=HIGH
+    )
     (parsed,) = parse_rules("\n".join(format_ignore_rule("Shop", finding)))
     assert parsed.path == finding.path
     assert parsed.matches_live(live)

@@ -8,7 +8,7 @@ from typing import Any
 import botocore.session
 import pytest
 
-from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.core.selector import ResourceSelector
@@ -46,7 +46,7 @@ def identify(
     resource = ResourceResult(logical_id="A", resource_type=record.resource_type, outcome=Outcome.DELETED)
     redactor = Redactor()
     redactor.add(SECRET)
-    report = StackReport(ref=state.ref, resources=(add_identifiers(resource, state),))
+    report = StackReport(ref=state.ref, resources=(RedactedResource(add_identifiers(resource, state)),))
     return redactor.redact_report(report).resources[0]
 
 

@@ -150,6 +150,7 @@ def test_two_different_credentials_stay_distinguishable(
     change = mask_change(record, ("Password",), "new")
     assert change.expected != change.live
     same = mask_change(record, ("Password",), {"Password": "old"})
+    assert isinstance(same.live, dict)
     assert same.live["Password"].startswith("*** (#")
 
 

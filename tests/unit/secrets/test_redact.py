@@ -18,6 +18,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import (
     Gap,
     GapCause,
+    RedactedResource,
     ResourceResult,
     StackReport,
     Suppression,
@@ -167,7 +168,7 @@ def test_report_is_redacted_except_logical_ids() -> None:
         StackReport(
             ref=StackRef("Shop", "eu-west-1"),
             findings=(finding,),
-            resources=(resource,),
+            resources=(RedactedResource(resource),),
             warnings=(f"w {secret}",),
         )
     )

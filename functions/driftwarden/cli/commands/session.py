@@ -88,7 +88,7 @@ def load_states(
         except StateError as error:
             if raise_errors:
                 raise
-            return _build_unreadable_state_report(ref, error)
+            return _build_unreadable_state_report(ref, error, session.redactor)
 
     with ThreadPoolExecutor(MAX_CONCURRENT_LOADS) as pool:
         return list(pool.map(load_one, refs))
@@ -162,7 +162,7 @@ def load_ignore_rules(session: CommandSession, file: Path | None) -> tuple[FileR
         return ()
 
 
-def _build_unreadable_state_report(ref: StackRef, error: StateError) -> StackReport:
+def _build_unreadable_state_report(ref: StackRef, error: StateError, redactor: Redactor) -> StackReport:
     resource = ResourceResult(
         logical_id="(state record)",
         resource_type="",
@@ -170,4 +170,4 @@ def _build_unreadable_state_report(ref: StackRef, error: StateError) -> StackRep
         cause=NotComparedCause.UNREADABLE_MAP,
         reason=str(error),
     )
-    return StackReport(ref=ref, resources=(resource,))
+    return StackReport(ref=ref, resources=(redactor.redact_resource(resource),))

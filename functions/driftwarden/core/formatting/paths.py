@@ -8,10 +8,11 @@ matches only itself.
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import Final, overload
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Path
+from driftwarden.core.redacted import PrintedPath, RedactedPath
 
 _QUOTED: Final = r'"(?:[^"\\]|\\.)*"'
 _SEGMENT: Final = re.compile(rf'(?:^|(?<=.)\.)({_QUOTED}|[^."\[\]]+)|\[(?:([0-9]{{1,9}})|({_QUOTED}|\*))\]')
@@ -33,6 +34,10 @@ class Wildcard(str):
         return re.fullmatch(f"{first}{inner}.*{last}", text, re.DOTALL) is not None
 
 
+@overload
+def format_path(path: RedactedPath) -> PrintedPath: ...
+@overload
+def format_path(path: Path) -> str: ...
 def format_path(path: Path) -> str:
     """Format `("Rules", 0, "a.b")` as `Rules[0]."a.b"`. `parse_path` reverses it."""
     text = ""
@@ -43,6 +48,11 @@ def format_path(path: Path) -> str:
             name = escape_pattern(segment)
             text += ("." if text else "") + (f'"{name}"' if _NEEDS_QUOTES.search(name) else name)
     return text
+
+
+def parse_printed_path(text: PrintedPath) -> RedactedPath:
+    """Parse a path that was redacted before it was stored. See `parse_path`."""
+    return RedactedPath(parse_path(text))
 
 
 def parse_path(text: str) -> Path:

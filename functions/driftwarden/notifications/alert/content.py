@@ -12,7 +12,8 @@ from driftwarden.core.findings import Finding, GapCause, ResourceResult
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.redacted import NO_VALUE
 from driftwarden.notifications.alert.advice import (
     describe_credentials,
     explain_outcome,
@@ -288,7 +289,9 @@ def _build_resource_fields(resource: ResourceResult) -> dict[str, Any]:
 
 def _build_finding_fields(document: ScanReport, finding: Finding) -> dict[str, Any]:
     """Return the finding as the report stores it, with its resource's identifiers and shortened values."""
-    fields = dump_record(replace(finding, expected=ABSENT, live=ABSENT)) | document.get_identifiers(finding)
+    fields = dump_record(replace(finding, expected=NO_VALUE, live=NO_VALUE)) | document.get_identifiers(
+        finding
+    )
     values = summarize_change(
         fields["path"], get_sides(finding), max_elements=_MAX_LIST_ELEMENTS, names=SIDES
     )

@@ -11,8 +11,9 @@ from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.formatting.paths import parse_printed_path
 from driftwarden.core.model import Severity
+from driftwarden.core.redacted import PrintedPath
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 
@@ -113,7 +114,7 @@ def _build_unlisted_finding(tracked: TrackedFinding, document: ScanReport) -> Fi
     return Finding(
         logical_id=tracked.logical_id,
         resource_type=tracked.type,
-        path=parse_path(tracked.path),
+        path=parse_printed_path(PrintedPath(tracked.path)),
         kind=tracked.kind,
         severity=Severity(level=tracked.level, reason=reason, rule=tracked.rule),
         status=tracked.status,

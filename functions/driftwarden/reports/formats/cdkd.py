@@ -18,6 +18,7 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.model import Outcome, Path, SeverityLevel
+from driftwarden.core.redacted import get_parent_path
 from driftwarden.reports.display import get_identifiers, get_sides, list_warnings, sort_findings
 from driftwarden.reports.records import dump_record
 
@@ -125,9 +126,8 @@ def _join(resource: ResourceResult, findings: Iterable[Finding]) -> list[Finding
     """Replace the elements of each list by one finding that has the whole list and their highest severity."""
     joined: dict[Path, Finding] = {}
     for finding in findings:
-        sides = resource.lists.get(finding.path[:-1])
-        whole = (
-            replace(finding, path=finding.path[:-1], expected=sides[0], live=sides[1]) if sides else finding
-        )
+        parent = get_parent_path(finding.path)
+        sides = resource.lists.get(parent)
+        whole = replace(finding, path=parent, expected=sides[0], live=sides[1]) if sides else finding
         joined[whole.path] = min(joined.get(whole.path, whole), whole, key=lambda f: f.severity.level.rank)
     return list(joined.values())

@@ -20,6 +20,7 @@ from botocore.validate import ParamValidator
 from ocsf_json_schema import get_ocsf_schema
 from ocsf_json_schema.embedded import OcsfJsonSchemaEmbedded
 
+from driftwarden.core.redacted import mark_redacted
 from driftwarden.reports.display import format_difference, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
@@ -65,7 +66,8 @@ def test_several_stacks_are_in_one_document(name: str, scan: ScanReport, hostile
 
 def test_long_lists_show_only_added_and_removed_elements(scan: ScanReport) -> None:
     rules = [{"CidrIp": f"10.0.{number}.0/24", "FromPort": 443} for number in range(20)]
-    row = replace(scan.findings[0], expected=rules, live=[*rules[1:], {"CidrIp": "0.0.0.0/0"}])
+    live = [*rules[1:], {"CidrIp": "0.0.0.0/0"}]
+    row = replace(scan.findings[0], expected=mark_redacted(rules), live=mark_redacted(live))
     assert format_difference(row) == '- {"CidrIp":"10.0.0.0/24","FromPort":443} + {"CidrIp":"0.0.0.0/0"}'
 
 
