@@ -16,10 +16,9 @@ from infra.assets.bundling import LAMBDA_TARGET
 from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.scanner.change_events import ChangeEventPipeline
 from infra.scanner.function import ScannerFunction
-from infra.shared.topics import ChatTopic
 from infra.stacks.base import add_code_assets, apply_tags_and_boundary
 from infra.stacks.fleets import FleetInfrastructure
-from infra.stacks.main import create_deployment_resources
+from infra.stacks.main import create_chat_topic, create_deployment_resources
 from infra.stacks.scanners import ScannerGroup
 
 __all__ = [
@@ -65,6 +64,8 @@ class DriftScanner(Construct):
         """The reports bucket."""
         self.alerts = common.alerts
         """The SNS topic for drift alerts."""
+        self.alarms = common.alarms
+        """The SNS topic for the alarms about Driftwarden itself."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
         scanners = ScannerGroup(self, self.shared, stacks) if stacks else None
@@ -130,6 +131,6 @@ class FleetScanner(Construct):
         config = DeploymentConfig(defaults=defaults, stacks=list(scanner.stacks), fleets=list(fleets))
         if config.uses_chat and not any(watched.chat for watched in scanner.stacks):
             # The topic has a fixed name, so its logical id must not depend on who uses it.
-            ChatTopic(scanner, "Chat", key=scanner.shared.key, defaults=defaults)
+            create_chat_topic(scanner, scanner.shared)
         name = f"{cdk.Stack.of(self).stack_name}-fleets"
         FleetInfrastructure(self, "Default", config=config, shared=scanner.shared, name=name)

@@ -169,7 +169,8 @@ def destroy(config: Path, name: str | None, profile: str | None, region: str | N
         raise ConfigurationError(
             f"{deployment.main.name} was not created by `make deploy`. Nothing was deleted."
         )
-    buckets, keys = deployment.list_resources("AWS::S3::Bucket"), deployment.list_resources("AWS::KMS::Key")
+    resources = deployment.list_resources()
+    buckets, keys = resources["AWS::S3::Bucket"], resources["AWS::KMS::Key"]
     names = [stack.name for stack in deployment.stacks]
     if not yes:
         location = f"{clients.region} of account {clients.account_id}"

@@ -28,7 +28,7 @@ from driftwarden.reports.history.alert_policy import (
 from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import logger, redactor
+from runtime.function import logger, redactor, report_missing_subscriber
 
 _LIST_LIMITS: Final = (100, 20, 5)
 """Numbers of stacks to list, tried in order until the alert fits in an SNS message."""
@@ -96,10 +96,14 @@ def publish_digests(
             digest = partial(_build_digest, str(event.fleet["name"]), owner, stacks, bucket.name)
             alert = fit_to_sns_limit(digest, _LIST_LIMITS)
             try:
-                publish_to_owner(
-                    clients, environment.alerts_topic_arn, alert, owner_topic_prefix=environment.owner_topics
-                )
-                list(pool.map(partial(_record_sent, bucket, event.run), stacks))
+                with report_missing_subscriber(environment.deployment):
+                    publish_to_owner(
+                        clients,
+                        environment.alerts_topic_arn,
+                        alert,
+                        owner_topic_prefix=environment.owner_topics,
+                    )
+                    list(pool.map(partial(_record_sent, bucket, event.run), stacks))
             except PublishError as error:
                 problems.append(str(error))
     if problems:

@@ -28,7 +28,7 @@ from driftwarden.reports.storage.conditional import get_versioned
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, encode_segment
 from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import logger, redactor
+from runtime.function import logger, redactor, report_missing_subscriber
 
 _MAX_WORKERS: Final = 16
 
@@ -50,14 +50,14 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
     )
     regions_key = _write_scan_events(bucket, event, changes)
-    if changes.needs_notification or corruption:
-        publish_alert(
-            clients,
-            environment.alerts_topic_arn,
-            build_inventory_notification(changes, event.run, redactor, corruption),
-        )
+    inventory = changes.inventory
+    with report_missing_subscriber(environment.deployment):
+        if changes.needs_notification or corruption:
+            alert = build_inventory_notification(changes, event.run, redactor, corruption)
+            publish_alert(clients, environment.alerts_topic_arn, alert)
+        inventory = inventory.mark_alerted()
     # Saved last, so that a failed notification is sent again by the next run.
-    bucket.put(build_fleet_key(name, "inventory.json"), changes.inventory.to_json_bytes())
+    bucket.put(build_fleet_key(name, "inventory.json"), inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
     found = len(changes.destroyed) + len(changes.discovered)
     return {"found": found, "bucket": bucket.name, "regions": regions_key}

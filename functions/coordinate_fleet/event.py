@@ -8,6 +8,7 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 from pydantic.alias_generators import to_camel
 
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import SeverityLevel
@@ -20,6 +21,8 @@ class FleetEnvironment(FunctionEnvironment):
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
+    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
+    heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
     reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
     own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
@@ -30,6 +33,7 @@ class FleetEvent(BaseModel):
 
     Attributes:
         run: Name of the execution.
+        execution_input: Its input, which shows whether a schedule started it.
         fleet: The fleet's configuration table.
         defaults: The `[defaults]` configuration table.
         connections: Integration settings that are passed to the scanner.
@@ -42,6 +46,7 @@ class FleetEvent(BaseModel):
     step: Literal["discover", "summarize"]
     run: str = Field(pattern=r"^[\w-]{1,80}$")
     started: str
+    execution_input: Any = None
     fleet: dict[str, Any]
     defaults: dict[str, Any]
     undeclared: UndeclaredMode

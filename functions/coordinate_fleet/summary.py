@@ -27,12 +27,14 @@ from driftwarden.fleet.report import (
 )
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
+from runtime.heartbeat import send_heartbeat
+from runtime.scan_event import is_scheduled_request
 
 _MAX_WORKERS: Final = 16
 
 
 def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """Publish the fleet's JSON report, HTML page, metrics and digests.
+    """Publish the fleet's JSON report, HTML page, metrics, digests and heartbeat.
 
     Stored scan results are the input, so a redriven run needs no special handling.
 
@@ -68,6 +70,10 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     emit_fleet_metrics(name, report, now)
     if event.digest:
         publish_digests(event, environment, bucket, report)
+    # One unreadable account has its own alert, and does not mean that scanning has stopped.
+    has_scanned = any(not row.problem for row in rows)
+    if environment.heartbeat_url and has_scanned and is_scheduled_request(event.execution_input):
+        send_heartbeat(environment.heartbeat_url)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
 
 

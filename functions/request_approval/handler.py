@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from driftwarden.core.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
-from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.notifications.sinks.sns import publish_notification
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.execution_verifier import (
     APPROVAL_STATE,
@@ -33,7 +33,7 @@ from request_approval.events import (
     format_execution_error,
 )
 from request_approval.finding_history import record_reverted_findings
-from runtime.function import emit_gate_metric, logger
+from runtime.function import emit_deployment_metric, logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     approval = approval.model_copy(update={"hidden_warnings": hidden})
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
-    emit_gate_metric("ApprovalsWanted", environment.deployment)
+    emit_deployment_metric("ApprovalsWanted", environment.deployment)
     _publish(environment, notification)
     return {"expiresAt": approval.expires_at}
 
@@ -209,4 +209,4 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
 
 
 def _publish(environment: GateEnvironment, notification: Alert) -> None:
-    publish_alert(environment.clients, environment.approvals_topic_arn, notification)
+    publish_notification(environment.clients, environment.approvals_topic_arn, notification)

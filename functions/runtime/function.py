@@ -4,7 +4,8 @@ import logging
 import os
 import sys
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any, Final, Literal, Self, TypeAlias
 
@@ -15,7 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 
 from driftwarden.aws.clients import close_default_connections
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.document import ScannerInfo, ScanReport
@@ -116,6 +117,7 @@ class ScannerEnvironment(FunctionEnvironment):
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
     reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
     metrics: MetricScope = Field(alias="METRICS", default="stack")
+    heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
 
     def describe_scanner(self, *, ignores_undeclared: bool = False) -> ScannerInfo:
         """Return the details that the commands in alerts and reports need."""
@@ -202,12 +204,24 @@ def emit_scan_metrics(document: ScanReport, seconds: float, scope: MetricScope) 
     metrics.flush_metrics()
 
 
-def emit_gate_metric(name: Literal["ApprovalsWanted", "CallsRefused"], deployment: str) -> None:
-    """Count an approval request or a rejected gate invocation for the alarms of one deployment."""
+def emit_deployment_metric(
+    name: Literal["AlertsWithoutSubscriber", "ApprovalsWanted", "CallsRefused"], deployment: str
+) -> None:
+    """Count an event that an alarm of the deployment watches."""
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="deployment", value=deployment)
     metrics.add_metric(name=name, unit=MetricUnit.Count, value=1)
     metrics.flush_metrics()
+
+
+@contextmanager
+def report_missing_subscriber(deployment: str) -> Iterator[None]:
+    """Leave the block if an alert has no subscriber, and trigger the alarm instead of failing the run."""
+    try:
+        yield
+    except NoSubscriber as error:
+        logger.warning("%s", error)
+        emit_deployment_metric("AlertsWithoutSubscriber", deployment)
 
 
 def _sanitize_dimension(text: str) -> str:

@@ -18,7 +18,7 @@ from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocatio
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.notifications.sinks.sns import publish_notification
 from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
 from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType, PlanDocument
 from driftwarden.remediation.approval.execution_verifier import (
@@ -39,7 +39,7 @@ from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.state.keys import DEFAULT_PREFIX
 from runtime.function import (
     FunctionEnvironment,
-    emit_gate_metric,
+    emit_deployment_metric,
     format_validation_error,
     logger,
     redactor,
@@ -318,12 +318,12 @@ def report_rejected_invocation(environment: GateEnvironment, reason: str) -> Non
         environment: Supplies the approvals topic. A failed sns:Publish is only logged.
         reason: The verification error. It is redacted here.
     """
-    emit_gate_metric("CallsRefused", environment.deployment)
+    emit_deployment_metric("CallsRefused", environment.deployment)
     notification = build_rejected_invocation_notification(
         redactor.redact_text(reason), function=os.environ.get("AWS_LAMBDA_FUNCTION_NAME", "")
     )
     try:
-        publish_alert(environment.clients, environment.approvals_topic_arn, notification)
+        publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     except PublishError:
         logger.exception("Failed to publish the rejected-invocation notification")
 

@@ -53,6 +53,7 @@ class ScanEvent(BaseModel):
         nested: Also scan nested stacks. Fleets disable this, because they discover them as members.
         allow_destroyed: If the state is gone, close the findings instead of failing. Set for stacks that were
             discovered, not listed in the configuration.
+        scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
     """
@@ -130,6 +131,11 @@ def extract_stack_ref(raw: Any, configured_source: SourceKind | None = None) -> 
         (kind for kind in SourceKind if kind == raw.get("source")), SourceKind.CDKD
     )
     return StackRef(stack, region if isinstance(region, str) and region else UNKNOWN_REGION, source)
+
+
+def is_scheduled_request(raw: Any) -> bool:
+    """Return whether a schedule sent an unvalidated event. A rescan that it caused does not count."""
+    return isinstance(raw, dict) and bool(raw.get("scheduledTime")) and not is_partial_request(raw)
 
 
 def is_partial_request(raw: Any) -> bool:

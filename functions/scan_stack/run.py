@@ -25,7 +25,14 @@ from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.change_events.queue import postpone_scan
 from driftwarden.scan.live_values import LiveValueReader
 from driftwarden.scan.snapshots.store import SnapshotStore
-from runtime.function import ScannerEnvironment, emit_scan_metrics, logger, redactor
+from runtime.function import (
+    ScannerEnvironment,
+    emit_deployment_metric,
+    emit_scan_metrics,
+    logger,
+    redactor,
+    report_missing_subscriber,
+)
 from runtime.scan_event import (
     ResourceWriteEntry,
     ScanEvent,
@@ -135,6 +142,8 @@ class ScanRunner:
             delivery = self._publisher.publish(
                 document, attribute, dispatcher, mute=mute, inputs=self._inputs
             )
+            if delivery.lacks_subscriber:
+                emit_deployment_metric("AlertsWithoutSubscriber", self._environment.deployment)
             if delivery.destroyed and document.error:
                 document = document.model_copy(update={"destroyed": True})
                 self._emit_metrics(document)  # The missed-scan alarm would fire otherwise.
@@ -272,11 +281,13 @@ class ScanRunner:
             role_arn=role_arn,
             corrupt_prefix=build_corrupt_prefix(self._stack),
         )
-        if document.error is None:
-            tracker.report_accessible()
-            return
-        tracker.report_inaccessible(document.error.message, datetime.now(UTC))
-        self._emit_metrics(document)
+        with report_missing_subscriber(self._environment.deployment):
+            if document.error:
+                tracker.report_inaccessible(document.error.message, datetime.now(UTC))
+            else:
+                tracker.report_accessible()
+        if document.error:
+            self._emit_metrics(document)
 
     def _emit_metrics(self, document: ScanReport) -> None:
         seconds = (datetime.now(UTC) - self._scan.started).total_seconds()

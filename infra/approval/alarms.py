@@ -7,8 +7,7 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.scanner.monitoring import create_alarm
-from infra.shared.context import METRICS_NAMESPACE
+from infra.scanner.monitoring import create_alarm, create_deployment_metric
 
 
 class GateAlarms(Construct):
@@ -21,7 +20,7 @@ class GateAlarms(Construct):
         *,
         run: sfn.StateMachine,
         decide: sfn.StateMachine,
-        alerts: sns.ITopic,
+        topic: sns.ITopic,
         deployment: str,
     ) -> None:
         super().__init__(scope, construct_id)
@@ -33,7 +32,7 @@ class GateAlarms(Construct):
             ),
             (
                 "ApprovalWaiting",
-                _create_metric("ApprovalsWanted", deployment),
+                create_deployment_metric("ApprovalsWanted", deployment),
                 "A revert is awaiting approval. The approvals topic has the details.",
             ),
             (
@@ -43,7 +42,7 @@ class GateAlarms(Construct):
             ),
             (
                 "CallRefused",
-                _create_metric("CallsRefused", deployment),
+                create_deployment_metric("CallsRefused", deployment),
                 "An invocation that bypassed the approval gate was rejected. See CloudTrail for the caller.",
             ),
         ):
@@ -52,15 +51,6 @@ class GateAlarms(Construct):
                 name,
                 metric=metric,
                 description=text,
-                alerts=alerts,
+                topic=topic,
                 missing=cloudwatch.TreatMissingData.NOT_BREACHING,
             )
-
-
-def _create_metric(name: str, deployment: str) -> cloudwatch.Metric:
-    return cloudwatch.Metric(
-        namespace=METRICS_NAMESPACE,
-        metric_name=name,
-        dimensions_map={"deployment": deployment},
-        statistic="Sum",
-    )

@@ -38,6 +38,7 @@ from infra.iam.scanner import (
     get_state_arns,
 )
 from infra.iam.self_protection import ProtectedResources, deny_own_resources
+from infra.scanner.monitoring import create_delivery_alarm
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
@@ -136,9 +137,10 @@ class ApprovalWorkflow(Construct):
             "Alarms",
             run=self.run,
             decide=self.decide,
-            alerts=shared.alerts,
+            topic=shared.alarms,
             deployment=shared.defaults.deployment,
         )
+        create_delivery_alarm(approvals, self.topic, "an approval request or outcome", shared.alarms)
         self._suppress_nag_findings()
 
     def _build_arns(self) -> GateArns:

@@ -125,4 +125,5 @@ EventBus = Annotated[
 ]
 OwnerName = Annotated[str, StringFormat(r"[\w .:/=+@-]{1,256}", f"1 to 256 {_TAG_CHARACTERS}")]
 GroupName = Annotated[str, StringFormat(r"[\w -]{1,64}", "1 to 64 letters, digits, spaces or hyphens")]
+HttpsUrl = Annotated[str, StringFormat(r"https://[!-~]{1,500}", "an HTTPS URL")]
 Subscriber = Annotated[str, SUBSCRIBER_FORMAT]

@@ -23,6 +23,7 @@ from infra.config.fields import (
     ExternalId,
     FleetName,
     GroupName,
+    HttpsUrl,
     KeyArn,
     OwnerName,
     PolicyArn,
@@ -76,6 +77,10 @@ class DeploymentDefaults(_ConfigTable):
     """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
     """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
+    alarm_subscriptions: list[Subscriber] = []
+    """Subscribers to the alarms about Driftwarden itself. Defaults to `alert_subscriptions`."""
+    heartbeat_url: HttpsUrl | None = None
+    """URL of a dead man's switch. It receives a GET request after each completed scheduled scan."""
     owner_tag: TagKey | None = None
     """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
     report_retention_days: int = Field(default=400, ge=1, le=3650)

@@ -9,6 +9,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.model import StackId
+from driftwarden.notifications.sinks.sns import get_owner_topic_prefix
 from driftwarden.reports.storage.keys import (
     OWNERSHIP,
     PAGES,
@@ -28,6 +29,8 @@ from infra.iam.reads import build_resource_read_statements
 
 STATE_JUSTIFICATION = "Ownership checks read the state or template of every stack in the account."
 NESTED_STACK_JUSTIFICATION = "Nested stacks are known only at run time. Their names start with `{parent}~`."
+ALERT_ACTIONS = ("sns:ListSubscriptionsByTopic", "sns:Publish")
+"""An alert is published only if its topic has a confirmed subscriber."""
 OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern covers only owner topics."
 ATTRIBUTION_JUSTIFICATION = {
     "LookUpCloudTrailEvents": "cloudtrail:LookupEvents has no resource-level permissions."
@@ -96,7 +99,7 @@ def build_output_statements(
             "UpdateAccountStatus", ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], [account_status_arn]
         )
     yield _allow(
-        "PublishAlerts", ["sns:Publish"], [*outputs.topics, *([outputs.chat] if watched.chat else [])]
+        "PublishAlerts", [*ALERT_ACTIONS], [*outputs.topics, *([outputs.chat] if watched.chat else [])]
     )
     if watched.security_hub and not watched.role_arn:
         yield _allow(
@@ -128,7 +131,7 @@ def get_event_bus_arn(bus: str) -> str:
 
 def build_owner_topic_environment(defaults: DeploymentDefaults) -> dict[str, str]:
     """Return the environment variable with the owner topic prefix; empty if there are no owners."""
-    return {"OWNER_TOPICS": f"{defaults.deployment}-alerts-"} if defaults.alert_owners else {}
+    return {"OWNER_TOPICS": get_owner_topic_prefix(defaults.deployment)} if defaults.alert_owners else {}
 
 
 def get_owner_topic_arns(defaults: DeploymentDefaults) -> list[str]:

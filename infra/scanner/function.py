@@ -175,7 +175,8 @@ class ScannerFunction(Construct):
         hub = {"SECURITY_HUB": "true"} if watched.security_hub else {}
         bus = {"EVENT_BUS": watched.event_bus} if watched.event_bus else {}
         chat = {"CHAT_TOPIC_ARN": get_chat_topic_arn(shared.defaults)} if watched.chat else {}
-        return hub | bus | chat
+        url = shared.defaults.heartbeat_url
+        return hub | bus | chat | ({"HEARTBEAT_URL": url} if url else {})
 
     def _create_log_group(self, shared: FunctionResources) -> logs.LogGroup:
         return logs.LogGroup(

@@ -40,7 +40,7 @@ class ScannerAlarms(Construct):
         *,
         scanner: ScannerFunction,
         defaults: DeploymentDefaults,
-        alerts: sns.ITopic,
+        topic: sns.ITopic,
     ) -> None:
         super().__init__(scope, construct_id)
         location = f"{scanner.watched.name} in {scanner.watched.region}"
@@ -49,12 +49,12 @@ class ScannerAlarms(Construct):
             "Failed",
             metric=scanner.function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
             description=f"A scan of {location} failed. The stack was not checked; see the scanner's log.",
-            alerts=alerts,
+            topic=topic,
         )
         evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched, defaults))
         if evaluation:
             create_missed_scan_alarm(
-                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", alerts
+                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", topic
             )
 
 
@@ -68,7 +68,7 @@ class DeploymentMonitoring(Construct):
         *,
         stacks: Sequence[WatchedStack],
         defaults: DeploymentDefaults,
-        alerts: sns.ITopic,
+        topic: sns.ITopic,
         failures: sqs.IQueue,
     ) -> None:
         super().__init__(scope, construct_id)
@@ -79,14 +79,24 @@ class DeploymentMonitoring(Construct):
                 period=cdk.Duration.minutes(5), statistic="Maximum"
             ),
             description="The dead-letter queue contains scans that failed or could not be started.",
-            alerts=alerts,
+            topic=topic,
+        )
+        create_alarm(
+            self,
+            "NoSubscriber",
+            # Hourly scans then keep the alarm on, instead of triggering it again each time.
+            metric=create_deployment_metric("AlertsWithoutSubscriber", defaults.deployment).with_(
+                period=cdk.Duration.hours(3)
+            ),
+            description="An alert is due, but has no confirmed subscriber. Run `driftwarden doctor`.",
+            topic=topic,
         )
         if defaults.alarms == "deployment" and defaults.metrics == "deployment":
-            self._create_regional_alarms(stacks, defaults, alerts)
+            self._create_regional_alarms(stacks, defaults, topic)
         self._create_dashboard(defaults, failures)
 
     def _create_regional_alarms(
-        self, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults, alerts: sns.ITopic
+        self, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults, topic: sns.ITopic
     ) -> None:
         """Create one missed-scan alarm per account and region, based on its most frequent schedule."""
         intervals: dict[tuple[str, str], int] = {}
@@ -104,7 +114,7 @@ class DeploymentMonitoring(Construct):
                     create_scan_count_metric(account=account, region=region),
                     evaluation,
                     f"in {region} ",
-                    alerts,
+                    topic,
                 )
 
     def _create_dashboard(self, defaults: DeploymentDefaults, failures: sqs.IQueue) -> None:
@@ -146,7 +156,7 @@ def create_missed_scan_alarm(
     metric: cloudwatch.Metric,
     evaluation: tuple[int, int],
     subject: str,
-    alerts: sns.ITopic,
+    topic: sns.ITopic,
 ) -> None:
     """Create an alarm that notifies when the scan metric changes to INSUFFICIENT_DATA.
 
@@ -159,7 +169,7 @@ def create_missed_scan_alarm(
         metric: A metric that each finished scan emits.
         evaluation: The period in minutes and the number of periods.
         subject: Text after "No scan " in the description; empty or ending in a space.
-        alerts: The topic to notify.
+        topic: The topic to notify.
     """
     period, periods = evaluation
     new_alarm = create_alarm(
@@ -167,12 +177,43 @@ def create_missed_scan_alarm(
         name,
         metric=metric.with_(period=cdk.Duration.minutes(period)),
         description=f"No scan {subject}finished within two schedule intervals. Is its schedule enabled?",
-        alerts=alerts,
+        topic=topic,
         comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
         periods=periods,
         missing=MISSING,
     )
-    new_alarm.add_insufficient_data_action(actions.SnsAction(alerts))
+    new_alarm.add_insufficient_data_action(actions.SnsAction(topic))
+
+
+def create_delivery_alarm(scope: Construct, watched: sns.Topic, content: str, topic: sns.ITopic) -> None:
+    """Create an alarm for the messages that SNS could not deliver to a subscriber.
+
+    For HTTPS endpoints, the metric also counts attempts that a retry made good (SNS Developer Guide,
+    "Monitoring Amazon SNS topics using CloudWatch").
+
+    Args:
+        scope: Parent construct.
+        watched: The topic whose deliveries are watched.
+        content: Completes "SNS could not deliver ...".
+        topic: The topic to notify.
+    """
+    create_alarm(
+        scope,
+        "DeliveryFailed",
+        metric=watched.metric_number_of_notifications_failed(period=cdk.Duration.minutes(5)),
+        description=f"SNS could not deliver {content}. Check the subscribers' endpoints and queue policies.",
+        topic=topic,
+    )
+
+
+def create_deployment_metric(name: str, deployment: str) -> cloudwatch.Metric:
+    """Create a metric that the functions publish with `emit_deployment_metric`."""
+    return cloudwatch.Metric(
+        namespace=METRICS_NAMESPACE,
+        metric_name=name,
+        dimensions_map={"deployment": deployment},
+        statistic="Sum",
+    )
 
 
 def create_alarm(
@@ -181,14 +222,14 @@ def create_alarm(
     *,
     metric: cloudwatch.IMetric,
     description: str,
-    alerts: sns.ITopic,
+    topic: sns.ITopic,
     comparison: cloudwatch.ComparisonOperator = (
         cloudwatch.ComparisonOperator.GREATER_THAN_OR_EQUAL_TO_THRESHOLD
     ),
     periods: int = 1,
     missing: cloudwatch.TreatMissingData = NOT_BREACHING,
 ) -> cloudwatch.Alarm:
-    """Create an alarm with threshold 1 that notifies `alerts`.
+    """Create an alarm with threshold 1 that notifies `topic`.
 
     It has no OK action, which every new alarm would trigger once.
 
@@ -197,7 +238,7 @@ def create_alarm(
         name: Construct id.
         metric: The metric to evaluate.
         description: Alarm description.
-        alerts: The topic to notify.
+        topic: The topic to notify.
         comparison: How the metric is compared with 1.
         periods: Number of evaluation periods.
         missing: How periods without data are treated.
@@ -212,7 +253,7 @@ def create_alarm(
         treat_missing_data=missing,
         alarm_description=description,
     )
-    new_alarm.add_alarm_action(actions.SnsAction(alerts))
+    new_alarm.add_alarm_action(actions.SnsAction(topic))
     return new_alarm
 
 

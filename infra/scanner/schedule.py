@@ -130,7 +130,7 @@ def create_schedule(
         settings: Expression and time zone; unset values use the deployment's defaults.
         shared: The deployment's shared resources and defaults.
         create_target: Builds the target from `ScheduleTargetBaseProps` keyword arguments.
-        event: The target's input.
+        event: The target's input, to which `scheduledTime` is added.
         role: Execution role. The caller must allow it to invoke the target.
     """
     defaults = shared.defaults
@@ -148,7 +148,9 @@ def create_schedule(
         target=create_target(
             # The CDK's own grant would also cover every version and alias of a function.
             role=role.without_policy_updates(),
-            input=scheduler.ScheduleTargetInput.from_object(event),
+            input=scheduler.ScheduleTargetInput.from_object(
+                event | {"scheduledTime": scheduler.ContextAttribute.scheduled_time}
+            ),
             dead_letter_queue=shared.dead_letter_queue,
             max_event_age=cdk.Duration.hours(1),
             retry_attempts=3,

@@ -38,6 +38,7 @@ class DeploymentResources:
     reports: s3.IBucket
     control: s3.IBucket
     alerts: sns.ITopic
+    alarms: sns.ITopic
     dead_letter_queue: sqs.IQueue
 
 

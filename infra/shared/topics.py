@@ -1,4 +1,4 @@
-"""SNS topics for alerts, approvals, stack owners and chat channels."""
+"""SNS topics for alerts, alarms, approvals, stack owners and chat channels."""
 
 from __future__ import annotations
 
@@ -33,7 +33,6 @@ class NotificationTopic(Construct):
     ) -> None:
         super().__init__(scope, construct_id)
         self.topic = sns.Topic(self, "Topic", display_name="Driftwarden", master_key=key, enforce_ssl=True)
-        self._allow_alarms()
         _subscribe(self.topic, subscribers)
 
     def add_filtered_subscriptions(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
@@ -45,7 +44,7 @@ class NotificationTopic(Construct):
         """
         _subscribe(self.topic, subscribers, {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
 
-    def _allow_alarms(self) -> None:
+    def allow_alarms(self) -> None:
         """Restore CloudWatch's publish access, which is lost when the default topic policy is replaced."""
         self.topic.add_to_resource_policy(
             iam.PolicyStatement(
@@ -69,10 +68,12 @@ class OwnerTopics(Construct):
         self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: DeploymentDefaults
     ) -> None:
         super().__init__(scope, construct_id)
+        self.topics: dict[str, sns.Topic] = {}
+        """The topics by name."""
         for prefix in build_owner_topic_environment(defaults).values():
             for owner, subscribers in defaults.alert_owners.items():
                 name = get_owner_topic_name(prefix, owner)
-                topic = sns.Topic(
+                topic = self.topics[name] = sns.Topic(
                     self, name, topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
                 )
                 _subscribe(topic, subscribers)

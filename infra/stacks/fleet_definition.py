@@ -64,6 +64,7 @@ def _build_coordinator_task(props: FleetMachineProps, step: str, result_keys: tu
         "toleratedFailurePercentage": props.tolerated_failure_percentage,
         "run.$": "$$.Execution.Name",
         "started.$": "$$.Execution.StartTime",
+        "executionInput.$": "$$.Execution.Input",
     }
     return {
         **build_invoke_task(target, payload, result_keys),

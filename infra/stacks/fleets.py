@@ -27,6 +27,7 @@ from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_w
 from infra.iam.principals import allow_key_use, create_service_principal
 from infra.iam.reads import create_default_read_policies
 from infra.iam.scanner import (
+    ALERT_ACTIONS,
     OWNER_TOPIC_JUSTIFICATION,
     build_owner_topic_environment,
     get_chat_topic_arn,
@@ -131,6 +132,8 @@ class FleetInfrastructure(Construct):
             "discovers fleet stacks and summarizes runs",
             self._build_coordinator_statements(),
         )
+        if url := config.defaults.heartbeat_url:
+            self._coordinator.function.add_environment("HEARTBEAT_URL", url)
         self._grant_reader_access(config)
         if any(fleet.source == SourceKind.CLOUDFORMATION for fleet in config.fleets):
             self._configure_cloudformation()
@@ -189,7 +192,7 @@ class FleetInfrastructure(Construct):
             [get_chat_topic_arn(self._shared.defaults)] if any(fleet.chat for fleet in self._fleets) else []
         )
         if topics := [*get_owner_topic_arns(self._shared.defaults), *chat]:
-            yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
+            yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
         yield from self._build_alert_statements()
 
     def _build_coordinator_statements(self) -> Iterator[iam.PolicyStatement]:
@@ -204,11 +207,11 @@ class FleetInfrastructure(Construct):
         if any(fleet.digest for fleet in self._fleets):
             yield iam.PolicyStatement(actions=["s3:PutObject"], resources=self._get_document_arns("findings"))
             if topics := get_owner_topic_arns(self._shared.defaults):
-                yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
+                yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
         yield from self._build_alert_statements()
 
     def _build_alert_statements(self) -> Iterator[iam.PolicyStatement]:
-        yield iam.PolicyStatement(actions=["sns:Publish"], resources=[self._shared.alerts.topic_arn])
+        yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[self._shared.alerts.topic_arn])
         yield allow_key_use(self._shared.key.key_arn, "s3", "sns")
 
     def _get_document_arns(self, *kinds: str) -> list[str]:
@@ -251,7 +254,7 @@ class FleetInfrastructure(Construct):
             f"Failed-{fleet.name}",
             metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
             description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
-            alerts=self._shared.alerts,
+            topic=self._shared.alarms,
         )
         evaluation = compute_evaluation_periods(
             compute_max_interval(get_schedule_expression(fleet, self._shared.defaults))
@@ -264,7 +267,7 @@ class FleetInfrastructure(Construct):
                 machine.metric_succeeded(),
                 evaluation,
                 description,
-                self._shared.alerts,
+                self._shared.alarms,
             )
 
         create_alarm(
@@ -279,7 +282,7 @@ class FleetInfrastructure(Construct):
             ),
             description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
             f"fleets/{fleet.name}/latest.html lists them with the reasons.",
-            alerts=self._shared.alerts,
+            topic=self._shared.alarms,
         )
 
     def _create_dashboard(self) -> None:
@@ -380,6 +383,7 @@ class FleetInfrastructure(Construct):
             arn=machine.state_machine_arn,
             interval_minutes=compute_scan_interval(fleet, self._shared.defaults),
             uses_event_history=fleet.attribution,
+            digest=fleet.digest,
         )
         publish_scan_target(self, target)
 

@@ -11,7 +11,13 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CONTROL_OUTPUT, REPORTS_OUTPUT
+from driftwarden.core.deployment_outputs import (
+    ALARMS_OUTPUT,
+    ALERTS_OUTPUT,
+    CHAT_OUTPUT,
+    CONTROL_OUTPUT,
+    REPORTS_OUTPUT,
+)
 from infra.approval.construct import ApprovalWorkflow
 from infra.assets.bundling import BuildTarget
 from infra.config.models import DeploymentConfig
@@ -19,7 +25,7 @@ from infra.config.review import iter_warnings
 from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.names import build_name_pattern
 from infra.scanner.change_events import ChangeEventPipeline
-from infra.scanner.monitoring import DeploymentMonitoring
+from infra.scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
 from infra.shared.context import DeploymentResources
 from infra.shared.dead_letter_queue import DeadLetterQueue
 from infra.shared.key import EncryptionKey
@@ -39,31 +45,46 @@ def create_deployment_resources(
     storage = ReportStorage(
         scope, "Reports", key=key, retention_days=defaults.report_retention_days, lock=defaults.object_lock
     )
+    alerts = NotificationTopic(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions)
+    alarms = NotificationTopic(
+        scope, "Alarms", key=key, subscribers=defaults.alarm_subscriptions or defaults.alert_subscriptions
+    )
+    alarms.allow_alarms()
     common = DeploymentResources(
         defaults=defaults,
         target=target,
         key=key,
         reports=storage.bucket,
         control=storage.control,
-        alerts=NotificationTopic(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions).topic,
+        alerts=alerts.topic,
+        alarms=alarms.topic,
         dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
     )
-    OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults)
+    create_delivery_alarm(alerts, alerts.topic, "an alert", common.alarms)
+    for name, topic in OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults).topics.items():
+        create_delivery_alarm(topic, topic, f"an alert of {name}", common.alarms)
     DeploymentMonitoring(
         scope,
         "Monitoring",
         stacks=config.stacks,
         defaults=defaults,
-        alerts=common.alerts,
+        topic=common.alarms,
         failures=common.dead_letter_queue,
     )
     if config.uses_chat:
-        chat = ChatTopic(scope, "Chat", key=key, defaults=defaults).topic
-        cdk.CfnOutput(scope, "ChatTopicArn", value=chat.topic_arn)
+        create_chat_topic(scope, common)
     cdk.CfnOutput(scope, REPORTS_OUTPUT, key=REPORTS_OUTPUT, value=common.reports.bucket_name)
     cdk.CfnOutput(scope, CONTROL_OUTPUT, key=CONTROL_OUTPUT, value=common.control.bucket_name)
     cdk.CfnOutput(scope, ALERTS_OUTPUT, key=ALERTS_OUTPUT, value=common.alerts.topic_arn)
+    cdk.CfnOutput(scope, ALARMS_OUTPUT, key=ALARMS_OUTPUT, value=common.alarms.topic_arn)
     return common
+
+
+def create_chat_topic(scope: Construct, common: DeploymentResources) -> None:
+    """Create the chat topic with its alarm and output."""
+    chat = ChatTopic(scope, "Chat", key=common.key, defaults=common.defaults)
+    create_delivery_alarm(chat, chat.topic, "a chat message", common.alarms)
+    cdk.CfnOutput(scope, CHAT_OUTPUT, key=CHAT_OUTPUT, value=chat.topic.topic_arn)
 
 
 class DriftwardenStack(DeploymentStack):
@@ -115,6 +136,7 @@ class DriftwardenStack(DeploymentStack):
             reports=s3.Bucket.from_bucket_arn(stack, "Reports", arns["Reports"]),
             control=s3.Bucket.from_bucket_arn(stack, "Control", arns["Control"]),
             alerts=sns.Topic.from_topic_arn(stack, "Alerts", arns["Alerts"]),
+            alarms=sns.Topic.from_topic_arn(stack, "Alarms", arns["Alarms"]),
             dead_letter_queue=sqs.Queue.from_queue_arn(stack, "Failures", arns["Failures"]),
         )
 
@@ -132,6 +154,7 @@ class DriftwardenStack(DeploymentStack):
             "Reports": common.reports.bucket_arn,
             "Control": common.control.bucket_arn,
             "Alerts": common.alerts.topic_arn,
+            "Alarms": common.alarms.topic_arn,
             "Failures": common.dead_letter_queue.queue_arn,
         }
         return {

@@ -54,8 +54,8 @@ class ScannerGroup:
             scheduler_role=self._scheduler_role,
         )
         if defaults.alarms == "stack":
-            alerts = self._shared.alerts
-            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, defaults=defaults, alerts=alerts)
+            topic = self._shared.alarms
+            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, defaults=defaults, topic=topic)
         return scanner
 
 

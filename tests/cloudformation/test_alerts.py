@@ -17,7 +17,9 @@ def test_unknown_value_is_quiet_until_it_is_edited_and_then_resolves(
     account.install_driftwarden()
     account.deploy_queue({"VisibilityTimeout": UNKNOWN_VALUE})
     monkeypatch.setenv("REPORTS_BUCKET", "reports")
-    monkeypatch.setenv("ALERTS_TOPIC_ARN", account.client("sns").create_topic(Name="alerts")["TopicArn"])
+    topic = account.client("sns").create_topic(Name="alerts")["TopicArn"]
+    account.client("sns").subscribe(TopicArn=topic, Protocol="sms", Endpoint="+15555550100")
+    monkeypatch.setenv("ALERTS_TOPIC_ARN", topic)
     monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     context: Any = SimpleNamespace(
         function_name="scanner",

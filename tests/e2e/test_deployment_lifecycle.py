@@ -52,6 +52,10 @@ class Terminal:
         output = f"--output={self.emulator.folder / 'cdk.out'}"
         return self.manage("deploy", "-c", "target=local", "-c", f"config={self.config}", output)
 
+    def list_failed_checks(self) -> list[str]:
+        checks = self.run_cli("doctor", "--json").reports["checks"]
+        return [check["check"] for check in checks if check["status"] == "fail"]
+
     def list_scheduled(self) -> list[str]:
         client = self.emulator.client("scheduler")
         schedules = (
@@ -88,6 +92,7 @@ def test_add_remove_redeploy_and_destroy() -> None:
             results
         )
         assert terminal.run_cli("doctor").status == 0
+        assert_doctor_notices_a_stopped_scanner(terminal)
 
         terminal.deploy("Shop")
         assert terminal.list_scheduled() == ["Shop"]
@@ -116,3 +121,17 @@ def test_add_remove_redeploy_and_destroy() -> None:
             entry["FunctionName"] for entry in emulator.client("lambda").list_functions()["Functions"]
         ] == ["shop-worker"]
         assert "There is no deployment" in terminal.run_cli("doctor").out
+
+
+def assert_doctor_notices_a_stopped_scanner(terminal: Terminal) -> None:
+    """Break the monitoring of the scanner and the fleet, which the next deployment removes."""
+    scheduler, functions, cloudwatch = map(terminal.emulator.client, ("scheduler", "lambda", "cloudwatch"))
+    for entry in scheduler.list_schedules()["Schedules"]:
+        schedule = scheduler.get_schedule(Name=entry["Name"])
+        kept = {key: schedule[key] for key in ("Name", "ScheduleExpression", "FlexibleTimeWindow", "Target")}
+        scheduler.update_schedule(**kept, State="DISABLED")
+        if ":function:" in (arn := schedule["Target"]["Arn"]):
+            functions.put_function_concurrency(FunctionName=arn, ReservedConcurrentExecutions=0)
+    alarms = [alarm["AlarmName"] for alarm in cloudwatch.describe_alarms()["MetricAlarms"]]
+    cloudwatch.delete_alarms(AlarmNames=[name for name in alarms if "-fleets-" in name])
+    assert terminal.list_failed_checks() == ["schedules", "concurrency", "alarms"]

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
@@ -26,6 +27,7 @@ from tests.support.report_builders import ScannedResource, make_report
 
 EVENTS = Path(__file__).parents[2] / "events"
 ACCOUNT = "123456789012"
+HEARTBEAT_URL = "https://switch.test/ping/planted-heartbeat-token"
 
 
 class ScannerHarness:
@@ -36,11 +38,21 @@ class ScannerHarness:
         self.s3.create_bucket(Bucket="reports")
         self.topic = sns.create_topic(Name="alerts")["TopicArn"]
         self.queue = self.sqs.create_queue(QueueName="inbox")["QueueUrl"]
-        queue_arn = f"arn:aws:sqs:us-east-1:{ACCOUNT}:inbox"
-        sns.subscribe(TopicArn=self.topic, Protocol="sqs", Endpoint=queue_arn)
+        self._sns = sns
+        self.subscribe()
         self._log = log
         self._capsys = capsys
         self._printed = ""
+
+    def subscribe(self) -> None:
+        queue_arn = f"arn:aws:sqs:us-east-1:{ACCOUNT}:inbox"
+        self._subscription = self._sns.subscribe(TopicArn=self.topic, Protocol="sqs", Endpoint=queue_arn)
+
+    def unsubscribe(self) -> None:
+        self._sns.unsubscribe(SubscriptionArn=self._subscription["SubscriptionArn"])
+
+    def count_metric(self, name: str) -> int:
+        return sum(name in record for record in self.metrics())
 
     def invoke(self, event: Any, *, request_id: str = "request-1", milliseconds: int = 900_000) -> Any:
         """Call the handler as Lambda does."""
@@ -106,6 +118,14 @@ def harness(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
     with mock_aws():
         yield ScannerHarness(log, capsys)
     runtime.redactor.clear()
+
+
+@pytest.fixture
+def heartbeats(monkeypatch: pytest.MonkeyPatch) -> Mock:
+    """Configure a heartbeat, and return the mock that receives its requests."""
+    monkeypatch.setenv("HEARTBEAT_URL", HEARTBEAT_URL)
+    monkeypatch.setattr("urllib.request.urlopen", opener := Mock())
+    return opener
 
 
 @pytest.fixture

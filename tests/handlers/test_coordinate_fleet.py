@@ -187,6 +187,40 @@ def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarnes
     assert fleet.harness.alerts() == []
 
 
+@pytest.mark.parametrize("digest", [False, True])
+def test_a_run_without_subscribers_completes_and_its_alerts_stay_due(
+    fleet: FleetHarness, digest: bool
+) -> None:
+    fleet.event_overrides = {"digest": digest}
+    fleet.deploy(ACCOUNTS[0], "Old")
+    fleet.run()
+    fleet.harness.unsubscribe()
+    fleet.deploy(ACCOUNTS[0], "Edited", VisibilityTimeout=60)
+    fleet.client(ACCOUNTS[0], "s3").delete_object(
+        Bucket=f"cdkd-state-{ACCOUNTS[0]}", Key=build_state_key("Old")
+    )
+    fleet.client(ACCOUNTS[1], "s3").delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
+    assert fleet.run()["totals"]["stacks"] == 1
+    assert fleet.harness.count_metric("AlertsWithoutSubscriber") >= 2
+    fleet.harness.subscribe()
+    fleet.run()
+    messages = {(body := json.loads(alert["Message"]))["kind"]: body for alert in fleet.harness.alerts()}
+    assert set(messages) == {"fleet", "digest" if digest else "drift"}
+    assert (messages["fleet"]["vanishedCount"], messages["fleet"]["unreadableCount"]) == (1, 1)
+    fleet.run()
+    assert fleet.harness.alerts() == []
+
+
+def test_a_scheduled_run_sends_one_heartbeat(fleet: FleetHarness, heartbeats: Any) -> None:
+    for account in ACCOUNTS:
+        fleet.deploy(account, "Shop")
+    fleet.run()
+    heartbeats.assert_not_called()
+    fleet.event_overrides = {"executionInput": {"scheduledTime": "2025-01-01T00:00:00Z"}}
+    fleet.run()
+    heartbeats.assert_called_once()
+
+
 @pytest.mark.parametrize(("is_destroyed", "state"), [(True, "removed"), (False, "new")])
 def test_findings_close_for_a_destroyed_stack_but_not_an_excluded_one(
     fleet: FleetHarness, is_destroyed: bool, state: str

@@ -199,7 +199,7 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
     publish_statements = [
         statement
         for statement in fleets.get_allow_statements("Scanner")
-        if statement["Action"] == "sns:Publish"
+        if statement["Action"] == ["sns:ListSubscriptionsByTopic", "sns:Publish"]
     ]
     assert ":Driftwarden-alerts-*" in json.dumps(publish_statements)
 

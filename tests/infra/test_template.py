@@ -24,7 +24,8 @@ def test_each_stack_has_function_role_and_schedule(example: SynthesizedApp, stac
     schedule = find_by_prefix(example.find_resources("AWS::Scheduler::Schedule"), f"Schedule{stack}")
     assert function["Role"]["Fn::GetAtt"][0].startswith(f"Scan{stack}")
     assert schedule["Target"]["Arn"]["Fn::GetAtt"][0].startswith(f"Scan{stack}")
-    assert json.loads(schedule["Target"]["Input"])["stack"] == stack
+    event = json.loads(schedule["Target"]["Input"])
+    assert (event["stack"], event["scheduledTime"]) == (stack, "<aws.scheduler.scheduled-time>")
 
 
 def test_there_are_no_other_functions_and_schedules(example: SynthesizedApp) -> None:
@@ -108,7 +109,7 @@ def test_the_key_rotates_and_encrypts_topic_and_queue(example: SynthesizedApp) -
 
 def test_alarms_can_reach_the_encrypted_topic(example: SynthesizedApp) -> None:
     (key,) = example.find_resources("AWS::KMS::Key").values()
-    topic = find_by_prefix(example.find_resources("AWS::SNS::TopicPolicy"), "Alerts")
+    topic = find_by_prefix(example.find_resources("AWS::SNS::TopicPolicy"), "AlarmsTopic")
     for policy in (key["KeyPolicy"], topic["PolicyDocument"]):
         principals = [s.get("Principal") for s in policy["Statement"] if s["Effect"] == "Allow"]
         assert {"Service": "cloudwatch.amazonaws.com"} in principals
@@ -128,7 +129,7 @@ def test_failed_and_missed_scan_alarms(example: SynthesizedApp, stack: str) -> N
 
 def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: SynthesizedApp) -> None:
     """New alarms start in INSUFFICIENT_DATA; only a later transition to it notifies."""
-    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alerts"))
+    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alarms"))
     alarms = example.find_resources("AWS::CloudWatch::Alarm")
     silent = [alarm for key, alarm in alarms.items() if "Silent" in key]
     assert {(a["TreatMissingData"], a["ComparisonOperator"]) for a in silent} == {
@@ -216,29 +217,45 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
         for name in ("A", "B", "C")
         for region in ("us-east-1", "eu-west-1")
     )
-    reminders = 'reminders = { high = "2h" }'
-    config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{reminders}\n{stacks}')
+    settings = 'reminders = { high = "2h" }\nheartbeat_url = "https://switch.test/a"\n'
+    settings += 'alert_subscriptions = ["a@example.com"]\nalarm_subscriptions = ["b@example.com"]'
+    config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{settings}\n{stacks}')
     assembly = synthesize(config, tmp_path / "out")
     alarms = assembly.find_resources("AWS::CloudWatch::Alarm")
     assert sorted(a["MetricName"] for a in alarms.values()) == [
+        "AlertsWithoutSubscriber",
         "ApproximateNumberOfMessagesVisible",
+        "NumberOfNotificationsFailed",
         "ScanSeconds",
         "ScanSeconds",
     ]
     functions = assembly.find_resources("AWS::Lambda::Function").values()
     assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
     assert {f["Environment"]["Variables"]["REMINDER_SECONDS"] for f in functions} == {'{"high": 7200}'}
+    assert {f["Environment"]["Variables"]["HEARTBEAT_URL"] for f in functions} == {"https://switch.test/a"}
+    subscriptions = assembly.find_resources("AWS::SNS::Subscription").values()
+    topics = {entry["Endpoint"]: entry["TopicArn"]["Ref"][:6] for entry in subscriptions}
+    assert topics == {"a@example.com": "Alerts", "b@example.com": "Alarms"}
 
 
-def test_dead_letter_alarm_exists_and_all_alarms_notify(
+def test_dead_letter_alarm_exists_and_all_alarms_notify_their_own_topic(
     example: SynthesizedApp,
 ) -> None:
     alarms = example.find_resources("AWS::CloudWatch::Alarm")
     lost = find_by_prefix(alarms, "MonitoringEventsLost")
     assert lost["MetricName"] == "ApproximateNumberOfMessagesVisible"
-    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alerts"))
+    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alarms"))
     for alarm in alarms.values():
         assert alarm["AlarmActions"] == [{"Ref": topic}]
+
+
+def test_every_other_topic_has_an_alarm_for_failed_deliveries(example: SynthesizedApp) -> None:
+    watched = {
+        alarm["Dimensions"][0]["Value"]["Fn::GetAtt"][0]
+        for alarm in example.find_resources("AWS::CloudWatch::Alarm").values()
+        if alarm["MetricName"] == "NumberOfNotificationsFailed"
+    }
+    assert watched == {name for name in example.find_resources("AWS::SNS::Topic") if "Alarms" not in name}
 
 
 def test_dashboard_uses_search_expressions(example: SynthesizedApp) -> None:
@@ -302,8 +319,10 @@ def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: P
         region = "us-east-1"
     """)
     assembly = synthesize(config, tmp_path / "out", target="local")
-    protocols = [s["Protocol"] for s in assembly.find_resources("AWS::SNS::Subscription").values()]
-    assert sorted(protocols) == ["email", "https", "sqs"]
+    subscriptions = assembly.find_resources("AWS::SNS::Subscription").values()
+    for topic in ("Alerts", "Alarms"):
+        protocols = [s["Protocol"] for s in subscriptions if s["TopicArn"]["Ref"].startswith(topic)]
+        assert sorted(protocols) == ["email", "https", "sqs"]
     (function,) = assembly.find_resources("AWS::Lambda::Function").values()
     assert function["ReservedConcurrentExecutions"] == 1
 

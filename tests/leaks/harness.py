@@ -68,7 +68,9 @@ class LeakHarness:
         self.s3 = boto3.client("s3", region_name=REGION)
         for bucket in (STATE_BUCKET, REPORTS_BUCKET):
             self.s3.create_bucket(Bucket=bucket)
-        self.topic = boto3.client("sns", region_name=REGION).create_topic(Name="alerts")["TopicArn"]
+        sns = boto3.client("sns", region_name=REGION)
+        self.topic = sns.create_topic(Name="alerts")["TopicArn"]
+        sns.subscribe(TopicArn=self.topic, Protocol="sms", Endpoint="+15555550100")
 
     def add(self, name: str, kind: str, properties: Any, live: Any, **fields: Any) -> None:
         """Add a resource. `live` is its properties, None if it is deleted, or an error to raise on read."""

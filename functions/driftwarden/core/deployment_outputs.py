@@ -9,6 +9,8 @@ DEPLOYMENT_OUTPUT: Final = "DriftwardenDeployment"
 REPORTS_OUTPUT: Final = "ReportsBucket"
 CONTROL_OUTPUT: Final = "ControlBucket"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
+ALARMS_OUTPUT: Final = "AlarmsTopicArn"
+CHAT_OUTPUT: Final = "ChatTopicArn"
 
 
 def is_standalone_stack(description: str, outputs: Collection[str]) -> bool:

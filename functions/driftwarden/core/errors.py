@@ -105,6 +105,10 @@ class PublishError(DriftwardenError):
     """A report or an alert could not be delivered."""
 
 
+class NoSubscriber(PublishError):
+    """An alert was not published, because its topic has no confirmed subscriber."""
+
+
 class UnsupportedVersion(PublishError):
     """A newer release wrote an object in the reports bucket. It is neither used nor replaced."""
 

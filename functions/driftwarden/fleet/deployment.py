@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -58,7 +59,9 @@ class StackScanTarget(ScanTarget):
 
 
 class FleetScanTarget(ScanTarget):
-    """The state machine of a fleet."""
+    """The state machine of a fleet. With `digest`, it sends one alert per run and owner."""
+
+    digest: bool = False
 
     def load_inventory(self, bucket: ReportBucket) -> StackInventory | None:
         """Return the stacks that the last run discovered, or None if there is no readable inventory.
@@ -137,16 +140,16 @@ class Deployment:
             ) from error
         return sorted(targets, key=lambda target: target.name)
 
-    def list_resources(self, *types: str) -> list[str]:
-        """Return the physical ids of the main stack's resources that have one of these types."""
+    def list_resources(self) -> defaultdict[str, list[str]]:
+        """Return the physical ids of the resources in all stacks, by type."""
         paginator = self.clients.get_paginator("cloudformation", "list_stack_resources")
-        with translate_aws_errors(f"list the resources of {self.main.name}"):
-            return [
-                resource["PhysicalResourceId"]
-                for page in paginator.paginate(StackName=self.main.name)
-                for resource in page["StackResourceSummaries"]
-                if resource["ResourceType"] in types and "PhysicalResourceId" in resource
-            ]
+        resources = defaultdict(list)
+        for stack in self.stacks:
+            with translate_aws_errors(f"list the resources of {stack.name}"):
+                for row in paginator.paginate(StackName=stack.name).search("StackResourceSummaries"):
+                    if row and "PhysicalResourceId" in row:
+                        resources[row["ResourceType"]].append(row["PhysicalResourceId"])
+        return resources
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses this deployment."""

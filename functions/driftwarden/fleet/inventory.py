@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, Self, TypeAlias
 
 from pydantic import Field
 
@@ -58,12 +58,23 @@ class DiscoveryFailure(ExtensibleModel):
 
 
 class StackInventory(VersionedModel):
-    """The stacks of a fleet. Known stacks are retained while their source is unreadable."""
+    """The stacks of a fleet. Known stacks are retained while their source is unreadable.
+
+    Attributes:
+        pending_removals: Removed stacks whose alert is still due.
+        pending_gaps: The `source` of each gap whose alert is still due.
+    """
 
     schema_version: Literal[1] = 1
     fleet: str
     members: list[FleetMember] = Field(default=[])
     gaps: list[DiscoveryFailure] = Field(default=[])
+    pending_removals: list[FleetMember] = Field(default=[])
+    pending_gaps: list[str] = Field(default=[])
+
+    def mark_alerted(self) -> Self:
+        """Return a copy in which no alert is due."""
+        return self.model_copy(update={"pending_removals": [], "pending_gaps": []})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,14 +142,22 @@ def refresh_inventory(
         for member in previous.members
         if member.source_key in unreadable and member.stack_id not in members
     ]
-    inventory = StackInventory(fleet=fleet, members=[*members.values(), *retained], gaps=failures)
-    known = {member.stack_id for member in previous.members}
-    already_reported = {failure.source for failure in previous.gaps}
-    removed = known - {member.stack_id for member in inventory.members}
+    current = {*members, *(member.stack_id for member in retained)}
+    known = {member.stack_id: member for member in (*previous.pending_removals, *previous.members)}
+    removed = sorted(known.keys() - current)
+    already_reported = {failure.source for failure in previous.gaps} - set(previous.pending_gaps)
+    new_failures = [failure for failure in failures if failure.source not in already_reported]
+    inventory = StackInventory(
+        fleet=fleet,
+        members=[*members.values(), *retained],
+        gaps=failures,
+        pending_removals=[known[stack] for stack in removed],
+        pending_gaps=[failure.source for failure in new_failures],
+    )
     destroyed = (
         member
         for member in previous.members
-        if member.stack_id in removed
+        if member.stack_id not in current
         and any(
             _get_source_key(source) == member.source_key and source.includes(member.stack_id.ref)
             for source in sources
@@ -147,10 +166,10 @@ def refresh_inventory(
     return InventoryChanges(
         inventory=inventory.keep_unknown_fields(previous),
         discovered=tuple(members.values()),
-        new=tuple(sorted(members.keys() - known)),
-        removed=tuple(sorted(removed)),
+        new=tuple(sorted(members.keys() - known.keys())),
+        removed=tuple(removed),
         destroyed=tuple(destroyed),
-        new_failures=tuple(failure for failure in failures if failure.source not in already_reported),
+        new_failures=tuple(new_failures),
     )
 
 

@@ -37,6 +37,11 @@ class DispatchResult:
     failing_sinks: Mapping[str, str] = field(default_factory=dict)
     problems: tuple[str, ...] = ()
 
+    @property
+    def reached_chat(self) -> bool:
+        """Whether the alert was published to a chat topic that has a subscriber."""
+        return CHAT in self.results and not self.results[CHAT].problem
+
     def apply_to(self, history: FindingHistory) -> FindingHistory:
         """Return a copy of the history that records these deliveries and failures."""
         if not self.results:

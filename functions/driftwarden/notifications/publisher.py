@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Literal, TypeAlias, TypeVar
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import DriftwardenError, PublishError
+from driftwarden.core.errors import DriftwardenError, NoSubscriber, PublishError
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.reports.document import Notice, ScanReport
@@ -72,6 +72,7 @@ class PublishResult:
     Attributes:
         location: Location of the stored report, or None if storing it failed.
         alerted: Whether the alert was published; None if none was due.
+        lacks_subscriber: The alert stays due because its topic has no confirmed subscriber.
         repeat: True if findings are open and none has changed.
         problems: Redacted error messages.
         deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
@@ -89,11 +90,13 @@ class PublishResult:
     recovered: bool = False
     nested: tuple[str, ...] = ()
     destroyed: bool = False
+    lacks_subscriber: bool = False
 
     @property
     def failed(self) -> bool:
-        """Whether the alert failed, or no alert was due and the report could not be stored."""
-        return self.alerted is False or (self.alerted is None and self.location is None)
+        """Whether publishing the alert failed, or none was published and the report could not be stored."""
+        has_publish_failed = self.alerted is False and not self.lacks_subscriber
+        return has_publish_failed or (not self.alerted and self.location is None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,10 +180,15 @@ class ReportPublisher:
         # A digest is built from saved histories, so it cannot stand in for this alert otherwise.
         is_due = changes.is_alert_due and (not mute or (mute == "digest" and scan.saved is None))
         alert = _build_alert(document, scan, location, "" if location else problems[-1]) if is_due else None
-        alerted = self._publish_alert(alert, problems) if alert else None
+        alert_error = self._publish_alert(alert) if alert else None
         if latest_notices is not None:
             self._try(lambda: self._bucket.store_latest(document), problems)
         dispatched = _dispatch(dispatcher, document, scan, location, alert) if dispatcher else None
+        if isinstance(alert_error, NoSubscriber) and dispatched and dispatched.reached_chat:
+            alert_error = None  # Otherwise every scan would repeat the alert in chat.
+        if alert_error:
+            self._record_error(alert_error, problems)
+        alerted = alert_error is None if alert else None
         problems += dispatched.problems if dispatched else ()
         saved = self._try(
             lambda: self._record_deliveries(document, scan, dispatched, alerted=bool(alerted)), problems
@@ -189,6 +197,7 @@ class ReportPublisher:
         return PublishResult(
             location=location,
             alerted=alerted,
+            lacks_subscriber=isinstance(alert_error, NoSubscriber),
             repeat=_get_unchanged_since(changes) is not None,
             problems=tuple(problems),
             deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
@@ -296,7 +305,7 @@ class ReportPublisher:
             ).items()
         }
 
-    def _publish_alert(self, message: Alert, problems: list[str]) -> bool:
+    def _publish_alert(self, message: Alert) -> DriftwardenError | None:
         from driftwarden.notifications.sinks.sns import publish_to_owner
 
         try:
@@ -304,9 +313,8 @@ class ReportPublisher:
                 self._clients, self._topic_arn, message, owner_topic_prefix=self._owner_topic_prefix
             )
         except DriftwardenError as error:
-            self._record_error(error, problems)
-            return False
-        return True
+            return error
+        return None
 
     def _try(self, operation: Callable[[], T], problems: list[str]) -> T | None:
         try:

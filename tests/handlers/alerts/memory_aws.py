@@ -63,6 +63,8 @@ class MemoryAws:
         self._check_fault(operation, request)
         if operation == "BatchImportFindings":
             self.security_hub_states += [finding["RecordState"] for finding in request["Findings"]]
+        if operation == "ListSubscriptionsByTopic":
+            return {"Subscriptions": [{"SubscriptionArn": f"{request['TopicArn']}:on-call"}]}
         if operation == "Publish":
             self.messages.append(json.loads(request["Message"]))
             self.fault = self.fault.removeprefix("late ")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest.mock import Mock
@@ -16,7 +17,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor import run_checks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef
-from driftwarden.fleet.deployment import StackScanTarget, find_deployment
+from driftwarden.fleet.deployment import Deployment, StackScanTarget, find_deployment
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -25,13 +26,20 @@ from tests.support.report_builders import ScannedResource, make_report, make_res
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 
 SHOP = StackRef("Shop", REGION)
+SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
+TOPICS = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
+INBOX = f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox"
 LAST_SCAN = f"last scan of Shop ({REGION})"
 
 
-def create_stack(name: str, description: str = "Driftwarden: test", **outputs: Any) -> None:
+def create_stack(
+    name: str, description: str = "Driftwarden: test", topics: Sequence[str] = (), **outputs: Any
+) -> None:
     template = {
         "Description": description,
-        "Resources": {"Topic": {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": name}}},
+        "Resources": {
+            topic: {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": topic}} for topic in topics
+        },
         "Outputs": {key: {"Value": value} for key, value in outputs.items()},
     }
     boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=json.dumps(template))
@@ -39,10 +47,14 @@ def create_stack(name: str, description: str = "Driftwarden: test", **outputs: A
 
 def deploy(*, watch_events: bool = False) -> None:
     boto3.client("s3").create_bucket(Bucket="reports")
-    create_stack("Driftwarden", ReportsBucket="reports", AlertsTopicArn={"Ref": "Topic"})
+    topics = {"AlertsTopicArn": {"Ref": "Alerts"}, "AlarmsTopicArn": {"Ref": "Alarms"}}
+    create_stack("Driftwarden", "Driftwarden: test", ["Alerts", "Alarms"], ReportsBucket="reports", **topics)
+    for topic in ("Alerts", "Alarms"):
+        boto3.client("sns").subscribe(TopicArn=TOPICS + topic, Protocol="sqs", Endpoint=INBOX)
+    set_schedule("create_schedule", "ENABLED")
     target = StackScanTarget(
         name="Shop",
-        arn="scanner",
+        arn=SCANNER,
         interval_minutes=60,
         account=ACCOUNT,
         region=REGION,
@@ -54,6 +66,28 @@ def deploy(*, watch_events: bool = False) -> None:
     create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
     put_state("Shop", {})
     store_scan()
+
+
+def set_schedule(operation: str, state: str) -> None:
+    getattr(boto3.client("scheduler"), operation)(
+        Name="shop",
+        State=state,
+        ScheduleExpression="rate(1 hour)",
+        FlexibleTimeWindow={"Mode": "OFF"},
+        Target={"Arn": SCANNER, "RoleArn": f"arn:aws:iam::{ACCOUNT}:role/starter"},
+    )
+
+
+def get_subscription(topic: str) -> str:
+    (entry,) = boto3.client("sns").list_subscriptions_by_topic(TopicArn=TOPICS + topic)["Subscriptions"]
+    return str(entry["SubscriptionArn"])
+
+
+def add_resource(monkeypatch: pytest.MonkeyPatch, type_name: str, physical_id: str) -> None:
+    """Make a resource part of the deployment."""
+    resources = find_deployment(Clients()).list_resources()
+    resources[type_name].append(physical_id)
+    monkeypatch.setattr(Deployment, "list_resources", lambda _: resources)
 
 
 def store_scan(
@@ -78,10 +112,80 @@ def get_fixes(run: CliRunner, *arguments: str) -> dict[str, str]:
 
 def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> None:
     deploy()
+    put_state("Preview", {})
     result = run("doctor")
     assert result.status == 0
-    assert [line.split()[0] for line in result.out.splitlines()][:-1] == [*["OK"] * 6, "WARN"]
-    assert "No subscriber. Fix: Set alert_subscriptions" in result.out
+    statuses = [line.split()[0] for line in result.out.splitlines() if "schemas:" not in line]
+    assert (statuses.count("WARN"), set(statuses)) == (1, {"OK", "WARN"})
+
+
+def test_fails_for_a_disabled_or_deleted_schedule(run: CliRunner) -> None:
+    deploy()
+    set_schedule("update_schedule", "DISABLED")
+    assert list(get_fixes(run)) == ["schedules"]
+    boto3.client("scheduler").delete_schedule(Name="shop")
+    assert list(get_fixes(run)) == ["schedules"]
+
+
+@pytest.mark.usefixtures("aws")
+@pytest.mark.parametrize(("reserved", "status"), [(0, "fail"), (1, "ok"), (None, "ok")])
+def test_fails_for_zero_concurrency(
+    monkeypatch: pytest.MonkeyPatch, reserved: int | None, status: str
+) -> None:
+    deploy()
+    add_resource(monkeypatch, "AWS::Lambda::Function", "scanner")
+    clients = Clients()
+    with Stubber(clients.retrying_client("lambda")) as stub:
+        response = {} if reserved is None else {"ReservedConcurrentExecutions": reserved}
+        stub.add_response("get_function_concurrency", response, {"FunctionName": "scanner"})
+        statuses = {check.check: check.status for check in run_checks(clients, "Driftwarden")}
+    assert statuses["concurrency"] == status
+
+
+def test_fails_for_a_missing_or_muted_alarm(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
+    deploy()
+    add_resource(monkeypatch, "AWS::CloudWatch::Alarm", "silent")
+    assert "--revert-drift" in get_fixes(run)["alarms"]
+    alarm = {"AlarmName": "silent", "EvaluationPeriods": 1, "ComparisonOperator": "LessThanThreshold"}
+    alarm |= {"Namespace": "a", "MetricName": "b", "Period": 60, "Threshold": 1, "Statistic": "Sum"}
+    for is_enabled, topic, failures in (
+        (False, "Alarms", ["alarms"]),
+        (True, "Other", ["alarms"]),
+        (True, "Alarms", []),
+    ):
+        boto3.client("cloudwatch").put_metric_alarm(
+            **alarm, ActionsEnabled=is_enabled, AlarmActions=[TOPICS + topic]
+        )
+        assert list(get_fixes(run)) == failures
+
+
+@pytest.mark.parametrize("topic", ["Alerts", "Alarms"])
+def test_fails_without_a_subscriber(run: CliRunner, topic: str) -> None:
+    deploy()
+    boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription(topic))
+    assert f"Set {topic.lower()[:-1]}_subscriptions" in get_fixes(run)[f"subscriptions to {topic.lower()}"]
+
+
+@pytest.mark.parametrize(
+    ("topic", "policy", "passes"),
+    [
+        ("Alerts", {"severity": ["critical"], "stack": ["Shop"]}, True),
+        ("Alerts", {"severity": ["low"]}, False),
+        ("Alerts", {"stack": ["NotWatched"]}, False),
+        ("Alerts", {"owner": ["nobody"]}, False),
+        ("Alarms", {"severity": ["critical"]}, False),
+    ],
+)
+def test_fails_if_the_filters_block_critical_alerts_or_alarms(
+    run: CliRunner, topic: str, policy: dict[str, Any], passes: bool
+) -> None:
+    deploy()
+    boto3.client("sns").set_subscription_attributes(
+        SubscriptionArn=get_subscription(topic),
+        AttributeName="FilterPolicy",
+        AttributeValue=json.dumps(policy),
+    )
+    assert list(get_fixes(run)) == ([] if passes else [f"subscriptions to {topic.lower()}"])
 
 
 @pytest.mark.parametrize(("days", "status"), [(89, "ok"), (92, "warn")])
@@ -139,9 +243,10 @@ def test_reports_an_unconfirmed_webhook_without_its_secret() -> None:
     clients = Clients()
     pending = {"SubscriptionArn": "PendingConfirmation", "Endpoint": f"https://a:{SECRET}@hook.test/{SECRET}"}
     with Stubber(clients.retrying_client("sns")) as sns:
-        sns.add_response("list_subscriptions_by_topic", {"Subscriptions": [pending]})
-        (failure,) = (check for check in run_checks(clients, "Driftwarden") if check.status == "fail")
-    assert failure.message == "Not confirmed: https://hook.test."
+        for _ in ("Alerts", "Alarms"):
+            sns.add_response("list_subscriptions_by_topic", {"Subscriptions": [pending]})
+        failures = {check.message for check in run_checks(clients, "Driftwarden") if check.status == "fail"}
+    assert failures == {"Not confirmed: https://hook.test."}
 
 
 @pytest.mark.parametrize("read_only", [True, False])

@@ -34,9 +34,8 @@ def discover(states: States, before: StackInventory | None = None, **overrides: 
             raise ConfigurationError(listing)
         return StackListing(listing)
 
-    return refresh_inventory(
-        "shops", make_sources(**overrides), list_stacks, before or StackInventory(fleet="shops")
-    )
+    previous = before.mark_alerted() if before else StackInventory(fleet="shops")
+    return refresh_inventory("shops", make_sources(**overrides), list_stacks, previous)
 
 
 def make_ref(name: str, region: str = "eu-west-1") -> StackRef:

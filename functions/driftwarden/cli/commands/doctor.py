@@ -5,16 +5,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
+from driftwarden.cli.commands.doctor_check import Check, build_failure, catch_errors
+from driftwarden.cli.commands.doctor_monitoring import check_monitoring
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.core.deployment_outputs import ALERTS_OUTPUT
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, StateBucketNotFound
+from driftwarden.core.errors import ConfigurationError, StateBucketNotFound
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_stack_name
@@ -26,7 +27,6 @@ from driftwarden.fleet.deployment import (
     ScanTarget,
     StackScanTarget,
     find_deployment,
-    translate_aws_errors,
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import LATEST
@@ -45,16 +45,6 @@ _MISSING_STACK_FIX: Final = (
 _UNWATCHED: Final = "stacks not watched"
 _MAX_LISTED_DENIALS: Final = 3
 _MAX_SCHEMA_AGE_DAYS: Final = 90
-
-
-@dataclass(frozen=True, slots=True)
-class Check:
-    """The result of one check. `fix` is empty if it passed."""
-
-    status: Literal["ok", "warn", "fail"]
-    check: str
-    message: str
-    fix: str = ""
 
 
 def print_checks(checks: Iterable[Check], out: ConsoleOutput) -> int:
@@ -80,9 +70,9 @@ def run_checks(clients: Clients, name: str) -> Iterator[Check]:
     try:
         yield Check("ok", "credentials", f"Account {clients.account_id}, region {clients.region}.")
     except ConfigurationError as error:
-        yield _build_failure("credentials", str(error))
+        yield build_failure("credentials", str(error))
         return
-    yield from _catch_errors("deployment", _check_deployment(clients, name))
+    yield from catch_errors("deployment", _check_deployment(clients, name))
     yield _check_schema_age()
 
 
@@ -94,20 +84,6 @@ def _check_schema_age() -> Check:
         return Check("ok", "schemas", message)
     fix = "Upgrade Driftwarden or run `make refresh-schemas`, then run `make deploy`."
     return Check("warn", "schemas", f"{message} Newer properties may not be compared.", fix)
-
-
-def _catch_errors(name: str, checks: Iterator[Check]) -> Iterator[Check]:
-    try:
-        with translate_aws_errors("run this check"):
-            yield from checks
-    except DriftwardenError as error:
-        yield _build_failure(name, str(error))
-
-
-def _build_failure(name: str, error: str) -> Check:
-    """Build a failed check from an error message, using its last sentence as the fix."""
-    message, _, fix = error.rpartition(". ")
-    return Check("fail", name, f"{message}." if message else error, fix if message else "Correct this error.")
 
 
 def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
@@ -123,16 +99,16 @@ def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
             "ok", "deployment", f"{name} watches {len(scanners)} stack(s) and {len(fleets)} fleet(s)."
         )
     yield from _check_sources(clients, scanners)
-    yield from _catch_errors("last scan", _check_scanners(deployment, scanners))
+    yield from catch_errors("last scan", _check_scanners(deployment, scanners))
     for fleet in fleets:
-        yield from _catch_errors(f"fleet {fleet.name}", _check_fleet(deployment, fleet))
-    for result in _catch_errors(_UNWATCHED, _check_unwatched(deployment, scanners, fleets)):
+        yield from catch_errors(f"fleet {fleet.name}", _check_fleet(deployment, fleet))
+    for result in catch_errors(_UNWATCHED, _check_unwatched(deployment, scanners, fleets)):
         yield replace(result, status="warn") if result.status == "fail" else result
-    yield from _catch_errors("subscriptions", _check_subscriptions(deployment))
+    yield from catch_errors("monitoring", check_monitoring(deployment))
     if any(target.uses_event_history for target in (*scanners, *fleets)):
-        yield from _catch_errors("CloudTrail event history", _check_event_history(clients))
+        yield from catch_errors("CloudTrail event history", _check_event_history(clients))
     if event_driven := [scanner for scanner in scanners if scanner.watch_events]:
-        yield from _catch_errors("CloudTrail trail", _check_trail(clients, event_driven))
+        yield from catch_errors("CloudTrail trail", _check_trail(clients, event_driven))
 
 
 def _check_sources(clients: Clients, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
@@ -141,9 +117,9 @@ def _check_sources(clients: Clients, scanners: Sequence[StackScanTarget]) -> Ite
     cdkd = [scanner for scanner in local if scanner.source == SourceKind.CDKD]
     for location in sorted({(scanner.state_bucket, scanner.state_prefix) for scanner in cdkd}):
         stacks = [scanner for scanner in cdkd if (scanner.state_bucket, scanner.state_prefix) == location]
-        yield from _catch_errors("state bucket", _check_state_bucket(clients, *location, stacks))
+        yield from catch_errors("state bucket", _check_state_bucket(clients, *location, stacks))
     if refs := {scanner.stack_id.ref for scanner in local if scanner.source == SourceKind.CLOUDFORMATION}:
-        yield from _catch_errors("CloudFormation stacks", _check_cloudformation(clients, refs))
+        yield from catch_errors("CloudFormation stacks", _check_cloudformation(clients, refs))
 
 
 def _check_cloudformation(clients: Clients, refs: set[StackRef]) -> Iterator[Check]:
@@ -214,7 +190,7 @@ def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Che
         )
         return
     if inventory.gaps:
-        yield from (_build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
+        yield from (build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
     elif inventory.members:
         yield Check("ok", name, f"It has {len(inventory.members)} stack(s).")
     else:
@@ -262,7 +238,7 @@ def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int
         fix = "Deploy it again, or remove it from the configuration and run `make deploy`."
         return Check("warn", name, "The stack was destroyed.", fix)
     if report.error:
-        return _build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
+        return build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
     if _is_overdue(parse_timestamp(report.finished_at), interval_minutes):
         fix = f"Check that its schedule is enabled, then run `{command}`."
         return Check("fail", name, f"{report.finished_at}, more than two schedule intervals ago.", fix)
@@ -281,41 +257,6 @@ def _check_permissions(name: str, report: ScanReport, command: str) -> Check:
     advice = " ".join(f"{entry.logical_id}: {entry.reason}" for entry in denied[:_MAX_LISTED_DENIALS])
     more = f" `{command}` lists the others." if len(denied) > _MAX_LISTED_DENIALS else ""
     return Check("fail", name, f"Reads of {len(denied)} resource(s) were denied.", advice + more)
-
-
-def _check_subscriptions(deployment: Deployment) -> Iterator[Check]:
-    paginator = deployment.clients.get_paginator("sns", "list_subscriptions_by_topic")
-    total = 0
-    for topic in deployment.list_resources("AWS::SNS::Topic"):
-        subscriptions = [
-            entry
-            for page in paginator.paginate(TopicArn=topic)
-            for entry in page["Subscriptions"]
-            if entry["SubscriptionArn"] != "Deleted"
-        ]
-        total += len(subscriptions)
-        is_alerts = topic == deployment.get_output(ALERTS_OUTPUT)
-        name = f"subscriptions to {'alerts' if is_alerts else topic.rpartition(':')[2]}"
-        if pending := [entry for entry in subscriptions if not entry["SubscriptionArn"].startswith("arn:")]:
-            endpoints = ", ".join(map(_describe_endpoint, pending))
-            yield Check(
-                "fail", name, f"Not confirmed: {endpoints}.", "Open the confirmation link that SNS sent."
-            )
-        elif not subscriptions:
-            fix = (
-                "Set alert_subscriptions, then run `make deploy`." if is_alerts else f"Subscribe to {topic}."
-            )
-            yield Check("warn", name, "No subscriber.", fix)
-        else:
-            yield Check("ok", name, f"{len(subscriptions)} confirmed.")
-    if (lost := len(deployment.list_resources("AWS::SNS::Subscription")) - total) > 0:
-        message = f"{lost} configured subscription(s) expired unconfirmed or were cancelled."
-        yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
-
-
-def _describe_endpoint(subscription: Mapping[str, str]) -> str:
-    """Omit the credentials and path of a URL, because a webhook's path is its secret."""
-    return re.sub(r"^(https?://)(?:[^/]*@)?([^/?#]*).*", r"\1\2", subscription["Endpoint"])
 
 
 def _check_event_history(clients: Clients) -> Iterator[Check]:

@@ -6,12 +6,14 @@ Requests are retried, because a duplicate alert is better than a lost one.
 from __future__ import annotations
 
 import hashlib
+import logging
 import re
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
-from driftwarden.core.errors import ConfigurationError, PublishError
+from driftwarden.core.errors import ConfigurationError, NoSubscriber, PublishError
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 
@@ -20,9 +22,23 @@ _ARN_FIELDS: Final = 6
 _MAX_OWNER_LENGTH: Final = 100
 _TOPIC_NOT_FOUND_CODES: Final = frozenset({"NotFound", "NotFoundException"})
 
+log = logging.getLogger(__name__)
+
 
 def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
-    """Publish an alert with its message attributes, in the topic's region.
+    """Publish an alert if someone can receive it. SNS accepts and discards it otherwise.
+
+    Raises:
+        NoSubscriber: The topic has no confirmed subscriber.
+        PublishError: sns:Publish failed.
+        ConfigurationError: `topic_arn` is not an SNS topic ARN.
+    """
+    _require_subscriber(clients, topic_arn)
+    publish_notification(clients, topic_arn, alert)
+
+
+def publish_notification(clients: Clients, topic_arn: str, alert: Alert) -> None:
+    """Publish a message with its attributes, whether or not the topic has subscribers.
 
     Raises:
         PublishError: sns:Publish failed.
@@ -54,6 +70,7 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_to
         owner_topic_prefix: Name prefix of the per-owner topics; empty if there are none.
 
     Raises:
+        NoSubscriber: The selected topic has no confirmed subscriber.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
@@ -70,11 +87,16 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_to
     publish_alert(clients, topic_arn, alert)
 
 
+def get_owner_topic_prefix(deployment: str) -> str:
+    """Return the start of the names of a deployment's owner topics."""
+    return f"{deployment}-alerts-"
+
+
 def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
     """Return the name of an owner's SNS topic.
 
     Args:
-        owner_topic_prefix: `{deployment}-alerts-`.
+        owner_topic_prefix: See `get_owner_topic_prefix`.
         owner: Any text. If it must be shortened or sanitized, a hash suffix keeps the name unique.
     """
     name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_MAX_OWNER_LENGTH]
@@ -87,20 +109,52 @@ def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
     """Publish one message body to all protocols.
 
     Raises:
+        NoSubscriber: The topic has no confirmed subscriber.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
+    _require_subscriber(clients, topic_arn)
     _publish(clients, topic_arn, Message=text)
 
 
-def _publish(clients: Clients, topic_arn: str, **message: Any) -> None:
+def iter_subscriptions(clients: Clients, topic_arn: str) -> Iterator[Mapping[str, str]]:
+    """Yield the topic's confirmed and pending entries of ListSubscriptionsByTopic. Raises AWS errors."""
+    client = clients.retrying_client("sns", _parse_region(topic_arn))
+    for page in client.get_paginator("list_subscriptions_by_topic").paginate(TopicArn=topic_arn):
+        yield from (entry for entry in page.get("Subscriptions", ()) if entry["SubscriptionArn"] != "Deleted")
+
+
+def is_confirmed(subscription: Mapping[str, str]) -> bool:
+    """Return whether a subscription receives messages. Until then, its ARN is `PendingConfirmation`."""
+    return subscription["SubscriptionArn"].startswith("arn:")
+
+
+def _require_subscriber(clients: Clients, topic_arn: str) -> None:
+    try:
+        if any(map(is_confirmed, iter_subscriptions(clients, topic_arn))):
+            return
+    except AWS_ERRORS as error:
+        # A failed check must not keep the alert from the subscribers that the topic may have.
+        log.warning("Could not list the subscribers of %s (%s).", topic_arn, format_aws_error(error))
+        return
+    raise NoSubscriber(
+        f"The topic {topic_arn} has no confirmed subscriber, so the alert stays due. "
+        "Subscribe to the topic, or open the confirmation link that SNS sent."
+    )
+
+
+def _parse_region(topic_arn: str) -> str:
     fields = topic_arn.split(":")
     if len(fields) != _ARN_FIELDS or fields[2] != "sns":
         raise ConfigurationError(
             f"{topic_arn!r} is not the ARN of an SNS topic. Correct ALERTS_TOPIC_ARN or CHAT_TOPIC_ARN."
         )
+    return fields[3]
+
+
+def _publish(clients: Clients, topic_arn: str, **message: Any) -> None:
     try:
-        clients.retrying_client("sns", fields[3]).publish(TopicArn=topic_arn, **message)
+        clients.retrying_client("sns", _parse_region(topic_arn)).publish(TopicArn=topic_arn, **message)
     except AWS_ERRORS as error:
         raise PublishError(
             f"Publish to {topic_arn} failed ({format_aws_error(error)}). "
