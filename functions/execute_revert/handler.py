@@ -9,6 +9,7 @@ from driftwarden.core.errors import UnverifiedInvocationError
 from driftwarden.remediation.approval.documents import Decision, PlanDocument
 from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES
 from driftwarden.remediation.approval.executor import PlanExecutor
+from driftwarden.remediation.approval.masked_values import load_masked_value_check
 from driftwarden.remediation.approval.rules import matches_approved_selection, matches_execution_input
 from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
@@ -43,6 +44,7 @@ def _execute(execution: str, environment: GateEnvironment, guard: BatchGuard) ->
         stack=environment.get_revertible_stack(run.ref),
         execution=execution,
         clock=get_current_time,
+        has_requested_values=load_masked_value_check(run.masked_values, run.plan_id, environment.clients),
         before_batch=guard,
     )
     results = execute(plan, decision)

@@ -10,6 +10,7 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
+from driftwarden.remediation.approval.masked_values import digest_masked_values
 from driftwarden.remediation.approval.notification_text import render_nested_advice
 from driftwarden.remediation.approval.review import build_review
 from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
@@ -64,9 +65,12 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
             "name": "",
             "review": {},
         }
+    # The review is checked against the stored plan, which an earlier request may have written.
+    plan = environment.audit_store.get_plan(stack.ref, plan.plan_id)
+    digests = digest_masked_values(content, environment.clients, environment.key_arn)
     return {
         **response,
-        "review": build_review(plan, environment.build_approval_links(plan)),
+        "review": build_review(plan, environment.build_approval_links(plan), digests),
         **find_next_run(environment.clients, plan.plan_id, environment.run_arn, environment.audit_store),
     }
 

@@ -76,9 +76,16 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
         timeout_seconds=environment.approval_seconds,
     )
     links = environment.build_approval_links(plan)
+    review = build_review(plan, links, run.masked_values)
+    # No decision is possible before the token is stored, so a false summary cannot be approved.
+    if run.review != review:
+        raise UnverifiedInvocationError(
+            f"The review in the input of {execution} does not match plan {run.plan_id}. No approval was "
+            "requested. Request the revert again; if this recurs, check who changed the planner function."
+        )
     notification = build_approval_notification(approval, plan, links)
     # An approver may have read either the notification or the console.
-    hidden = max(count_hidden_warnings(notification), build_review(plan, links)["omitted"].get("warnings", 0))
+    hidden = max(count_hidden_warnings(notification), review["omitted"].get("warnings", 0))
     approval = approval.model_copy(update={"hidden_warnings": hidden})
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)

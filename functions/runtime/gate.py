@@ -28,6 +28,7 @@ from driftwarden.remediation.approval.execution_verifier import (
 )
 from driftwarden.remediation.approval.identity import ApproverPolicy
 from driftwarden.remediation.approval.keys import build_plan_key, build_run_name
+from driftwarden.remediation.approval.masked_values import MaskedValueDigests
 from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_rejected_invocation_notification,
@@ -104,6 +105,12 @@ class RunInput(RevertRequest):
     number: int = Field(ge=1)
     source: SourceKind = SourceKind.CDKD
     decision: DecisionReference | None = None
+    review: dict[str, Any] = {}
+
+    @property
+    def masked_values(self) -> MaskedValueDigests:
+        """The planner's digests. Raises UsageError if they are malformed."""
+        return parse_input(MaskedValueDigests, self.review.get("maskedValues", {}), "a run of a plan")
 
     @property
     def ref(self) -> StackRef:
@@ -150,6 +157,7 @@ class GateEnvironment(FunctionEnvironment):
     control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
     undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
     writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
+    key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
     watched: Json[dict[str, _StackOverrides]] = Field(
         alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
     )
@@ -279,7 +287,7 @@ class GateEnvironment(FunctionEnvironment):
             grants=overrides.grants,
         )
         bucket = ReportBucket(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
-        snapshots = SnapshotReader(bucket=bucket, warn=logger.warning)
+        snapshots = SnapshotReader(bucket=bucket, warn=logger.warning, key_clients=self.clients)
         return RevertibleStack(
             compare_snapshot=snapshots.compare, ref=ref, settings=settings, redactor=redactor
         )

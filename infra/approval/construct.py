@@ -89,6 +89,7 @@ class ApprovalWorkflow(Construct):
             "plan_revert",
             "plans reverts and verifies their results (read-only)",
             [*read_statements, *approval_iam.build_planner_statements(self._arns)],
+            {"SNAPSHOT_KEY_ARN": self._arns.key},
         )
         self.executor = self._create_function(
             "Executor",

@@ -75,9 +75,11 @@ def build_stack_read_statements(
 def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the planner to store plans and verifications and to find open executions."""
     yield _allow(["s3:PutObject"], arns.get_document_arns("plans", "verifications"))
-    yield _allow(["s3:GetObject"], arns.get_document_arns("decisions", "snapshots"))
+    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "snapshots"))
     yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
     yield allow_key_use(arns.key, "s3", "sns")
+    yield _allow_data_keys(arns, "kms:GenerateDataKey", "plans")
+    yield _allow_data_keys(arns, "kms:Decrypt", "snapshots")
 
 
 def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
@@ -119,6 +121,16 @@ def build_executor_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
         arns, arns.revert_executions, arns.run_executions, arns.decide_executions
     )
     yield allow_key_use(arns.key, "s3", "sns")
+    yield _allow_data_keys(arns, "kms:Decrypt", "plans", "snapshots")
+
+
+def _allow_data_keys(arns: GateArns, action: str, *purposes: str) -> iam.PolicyStatement:
+    """Allow an action on the data keys that hash secret values, but not on those of the bucket's objects."""
+    return iam.PolicyStatement(
+        actions=[action],
+        resources=[arns.key],
+        conditions={"StringEquals": {"kms:EncryptionContext:driftwarden": list(purposes)}},
+    )
 
 
 def _allow_caller_lookup() -> iam.PolicyStatement:

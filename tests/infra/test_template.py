@@ -383,7 +383,9 @@ def test_key_use_requires_via_service_or_snapshot_context(
                     statement.get("Action", "")
                 ):
                     condition_keys = {key for keys in statement["Condition"].values() for key in keys}
-                    assert "kms:ViaService" in condition_keys or condition_keys == purpose
+                    # The gate decrypts the data keys of all stacks and plans.
+                    gate = {"kms:EncryptionContext:driftwarden"}
+                    assert "kms:ViaService" in condition_keys or condition_keys in (purpose, gate)
 
 
 @pytest.fixture(scope="module")

@@ -17,12 +17,14 @@ from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import replace_element
 from driftwarden.compare.objects import selects_other_variant
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.compare.siblings.other_stacks import list_shared_properties
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
+from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
@@ -116,6 +118,25 @@ def build_desired(
         key for key in keys if desired.values.get(key, ABSENT) != live.get(key, ABSENT)
     )
     return desired
+
+
+def add_expected_values(
+    desired: DesiredProperties,
+    record: ResourceState,
+    baseline: ResolvedBaseline,
+    context: ComparisonContext,
+    differences: Collection[Difference],
+    ignored: frozenset[Path],
+) -> None:
+    """Also undo `differences`, whose expected values are not in the baseline. Updates `desired` in place."""
+    values = desired.values
+    for item in differences:
+        values = replace_element(record.resource_type, values, item.path, item.expected)
+    record, baseline = replace(record, observed=values), replace(baseline, values=values)
+    added = build_desired(record, baseline, desired.values, context, [d.path for d in differences], ignored)
+    desired.values = added.values
+    desired.drifted |= added.drifted
+    desired.refused |= added.refused
 
 
 def _serialize_like_baseline(raw: Any, value: Any) -> Any:

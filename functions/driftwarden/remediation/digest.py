@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import orjson
@@ -12,6 +12,8 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
+from driftwarden.core.difference import Difference
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.secrets import ResolvedBaseline, mask_value
@@ -34,6 +36,12 @@ def compute_live_digest(
     skipped = rules.read_only | rules.service_written | frozenset(get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
     return compute_digest(_drop_volatile(masked, (), skipped))
+
+
+def compute_values_digest(differences: Iterable[Difference]) -> str:
+    """Return a digest of the real paths and live values, ignoring list order. It can reveal a weak secret."""
+    values = [{"path": format_path(item.path), "live": item.live} for item in differences]
+    return compute_digest(_drop_volatile(values, (), frozenset()))
 
 
 def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:

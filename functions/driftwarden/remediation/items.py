@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.severity.classify import StackClassifier
@@ -20,8 +20,10 @@ from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.dependents import Dependent
+from driftwarden.remediation.digest import compute_values_digest
 from driftwarden.remediation.plan_models import (
     DependentChange,
+    PlanItem,
     PlannedChange,
     PlannedRemoval,
     PlanRisk,
@@ -29,14 +31,17 @@ from driftwarden.remediation.plan_models import (
     sort_by_severity,
 )
 from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
+from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"
 _MAX_DETAILS: Final = 20
 _MAX_FIELD_LENGTH: Final = 400
+_Item = TypeVar("_Item", bound=PlanItem)
 
 
 class ItemBuilder:
@@ -70,8 +75,10 @@ class ItemBuilder:
         fields = self._describe(finding, self._assess(difference, written, dependents, removal=False))
         fields |= self._describe_dependents(dependents)
         fields |= self._describe_follow_ups(difference)
+        fields |= self._rate_snapshot_value(difference, fields, removal=False)
         expected = keep_ignored(finding.expected, finding.live, finding.path, self._result.protected_paths)
-        return PlannedChange.from_finding(replace(finding, expected=expected), **fields)
+        change = PlannedChange.from_finding(replace(finding, expected=expected), **fields)
+        return self._digest_masked_values(change, difference, dependents)
 
     def build_removal(
         self, difference: Difference, method: RemovalMethod, dependents: Sequence[Dependent]
@@ -80,15 +87,49 @@ class ItemBuilder:
         finding, removed = self._result.redact(difference), replace(difference, expected=ABSENT)
         safeguard = None if method.cannot else self._assess(removed, ABSENT, dependents, removal=True)
         warnings = tuple(text for text in method.warnings if not safeguard or text != safeguard.consequence)
-        return PlannedRemoval.from_finding(
+        fields = self._describe(finding, safeguard) | self._describe_dependents(dependents)
+        if not method.cannot:
+            fields |= self._describe_follow_ups(difference)
+            fields |= self._rate_snapshot_value(removed, fields, removal=True)
+        removal = PlannedRemoval.from_finding(
             replace(finding, expected=NO_VALUE),
             how=method.how,
             cannot=method.cannot,
             warnings=warnings,
-            **self._describe(finding, safeguard),
-            **self._describe_dependents(dependents),
-            **({} if method.cannot else self._describe_follow_ups(difference)),
+            **fields,
         )
+        return self._digest_masked_values(removal, difference, dependents)
+
+    def _digest_masked_values(
+        self, item: _Item, difference: Difference, dependents: Sequence[Dependent]
+    ) -> _Item:
+        if MASK not in str(item.model_dump(include={"path", "from_", "dependents"})):
+            return item
+        return item.set_masked_digest(compute_values_digest([difference, *map(_to_difference, dependents)]))
+
+    def _rate_snapshot_value(
+        self, difference: Difference, fields: Mapping[str, Any], *, removal: bool
+    ) -> dict[str, Any]:
+        """Label a write that relies on the snapshot, and rate it as if the scanner made this edit."""
+        if not is_from_snapshot(self._result, difference):
+            return {}
+        record, state = self._result.record, self._scanner.state
+        edit = Difference(path=difference.path, expected=difference.live, live=difference.expected)
+        classifier = StackClassifier(state.records, [self._account] if self._account else ())
+        rating = classifier.classify(edit, record.resource_type, record.baseline)
+        reason = self._scanner.resolver.redactor.redact_text(f"{SNAPSHOT_LABEL}; as an edit: {rating.reason}")
+        path = format_path(difference.printed_path)
+        self.risks.append(
+            PlanRisk(
+                logical_id=record.logical_id, path=path, removal=removal, severity=rating.level, reason=reason
+            )
+        )
+        worse = (
+            {"severity": rating.level, "reason": reason}
+            if rating.level.rank < fields["severity"].rank
+            else {}
+        )
+        return {**worse, "details": (SNAPSHOT_LABEL, *fields.get("details", ()))}
 
     def _describe_dependents(self, dependents: Sequence[Dependent]) -> dict[str, Any]:
         changes = []

@@ -104,6 +104,17 @@ class PlanItem(ExtensibleModel):
     safeguard: str = ""
     dependents: tuple[DependentChange, ...] = ()
     follow_ups: tuple[str, ...] = ()
+    _masked_digest: str = PrivateAttr(default="")
+
+    def set_masked_digest(self, digest: str) -> Self:
+        """Set `masked_digest` and return this item."""
+        self._masked_digest = digest
+        return self
+
+    @property
+    def masked_digest(self) -> str:
+        """Digest of the real values that the item overwrites, if it masks any. Unkeyed, so never store it."""
+        return self._masked_digest
 
     @classmethod
     def from_finding(cls, finding: Finding, **fields: Any) -> Self:

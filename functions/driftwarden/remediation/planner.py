@@ -14,14 +14,14 @@ from driftwarden.compare.lossy_text import has_new_question_mark
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import GateError, log_internal_error
-from driftwarden.core.findings import Kind, ResourceResult
+from driftwarden.core.findings import Kind, ResourceResult, Source
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path
 from driftwarden.core.property_paths import iter_strings, overlaps
 from driftwarden.remediation import preconditions
 from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties, build_desired
+from driftwarden.remediation.desired import DesiredProperties, add_expected_values, build_desired
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.items import ItemBuilder
 from driftwarden.remediation.order import sort_by_dependency
@@ -41,6 +41,12 @@ from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blo
 from driftwarden.remediation.risks import rate_plan, sort_risks
 from driftwarden.remediation.scope import is_removal, is_requested, list_written_paths
 from driftwarden.remediation.shared_resources import list_conflict_warnings
+from driftwarden.remediation.snapshot_values import (
+    describe_earlier_value,
+    find_snapshot_refusal,
+    is_from_snapshot,
+    prefer_declared,
+)
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
@@ -145,10 +151,11 @@ def plan_resource(
         return None, [refuse(RefusalKind.DELETED, f"the resource was deleted. {advice}")]
     builder = ItemBuilder(result, scanner, settings.only)
     groups: defaultdict[Blocker | None, list[Difference]] = defaultdict(list)
-    for item, finding in zip(result.differences, result.findings, strict=True):
+    differences = (prefer_declared(result, item) for item in result.differences)
+    for item, finding in zip(differences, result.findings, strict=True):
         is_selected = is_requested(finding, settings) and (paths is None or finding.path in paths)
         if is_selected and not (item.revertible and is_removal(item, record)):
-            groups[_find_blocker(item, find_removal_blocker(result, scanner.state))].append(item)
+            groups[_find_blocker(item, result, scanner)].append(item)
     refusals = [
         refuse(*blocker, builder.build_refused(items)) for blocker, items in groups.items() if blocker
     ]
@@ -170,17 +177,22 @@ def plan_resource(
     return step, [*blocked, *refusals]
 
 
-def _find_blocker(difference: Difference, removal_blocker: str) -> Blocker | None:
+def _find_blocker(
+    difference: Difference, result: ResourceScanResult, scanner: ResourceScanner
+) -> Blocker | None:
     """Return why a difference cannot be reverted, whatever the resource's type."""
     if difference.owner_stack:
         return RefusalKind.REFUSED, OTHER_OWNER_REASON.format(difference.owner_stack)
     if not difference.revertible:
-        return RefusalKind.UPDATE_NOT_SUPPORTED, _UNRECORDED_REASON
+        advice = (
+            f" ({describe_earlier_value(result, difference)})" if difference.source is Source.SNAPSHOT else ""
+        )
+        return RefusalKind.UPDATE_NOT_SUPPORTED, _UNRECORDED_REASON + advice
     if difference.kind is Kind.ADDITION:
         return RefusalKind.LEFT_ALONE, _DELETED_ADDITION_REASON
-    if difference.expected is ABSENT and removal_blocker:
-        return RefusalKind.REFUSED, removal_blocker
-    return None
+    reason = find_removal_blocker(result, scanner.state) if difference.expected is ABSENT else ""
+    reason = reason or find_snapshot_refusal(result, scanner, difference)
+    return (RefusalKind.REFUSED, reason) if reason else None
 
 
 class _ResourcePlanner:
@@ -206,8 +218,10 @@ class _ResourcePlanner:
         self.physical_id = physical_id
         _, expected = apply_controllers(record, baseline.values, live, self.context)
         recorded_keys = expected.keys() | record.properties.keys()
-        paths = [item.path for item in differences if item.path[0] in recorded_keys]
-        self.unrecorded = [item.printed_path for item in differences if item.path[0] not in recorded_keys]
+        from_snapshot = [item for item in differences if is_from_snapshot(result, item)]
+        own = [item for item in differences if item not in from_snapshot]
+        paths = [item.path for item in own if item.path[0] in recorded_keys]
+        self.unrecorded = [item.printed_path for item in own if item.path[0] not in recorded_keys]
         ignored = frozenset(item.path for item in result.differences if item.suppression)
         # A list that is selected by path loses its extra elements even without a capture.
         self.desired = build_desired(
@@ -219,6 +233,8 @@ class _ResourcePlanner:
             ignored,
             strict=all(map(builder.is_named, differences)),
         )
+        if from_snapshot:
+            add_expected_values(self.desired, record, baseline, self.context, from_snapshot, ignored)
         self._keep_protected_values()
         self.refused = self._exclude_blocked()
 

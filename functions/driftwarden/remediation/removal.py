@@ -40,6 +40,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings, plan_patch
 from driftwarden.remediation.scope import is_removal
+from driftwarden.remediation.snapshot_values import find_snapshot_refusal
 from driftwarden.remediation.update import is_unset, list_write_operations
 from driftwarden.resources.registry import select_reader
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -176,6 +177,7 @@ class _RemovalPlanner:
         self.record = result.record
         self.baseline = baseline
         self.live = result.live or {}
+        self.scanner = scanner
         self.context = scanner.context
         self.blocker = find_removal_blocker(result, scanner.state)
         self.edits: dict[Path, _RemovalEdit] = {}
@@ -200,8 +202,9 @@ class _RemovalPlanner:
     def _choose_method(self, difference: Difference) -> RemovalMethod:
         if difference.owner_stack:
             return RemovalMethod(cannot=OTHER_OWNER_REASON.format(difference.owner_stack))
-        if self.blocker:
-            return RemovalMethod(cannot=self.blocker)
+        removed = replace(difference, expected=ABSENT)
+        if reason := self.blocker or find_snapshot_refusal(self.result, self.scanner, removed):
+            return RemovalMethod(cannot=reason)
         try:
             if difference.kind is Kind.ADDITION and self.result.children:
                 return plan_child_removal(self.result.children.additions[difference.path])

@@ -47,6 +47,7 @@ from driftwarden.remediation.revert_jobs import (
 )
 from driftwarden.remediation.safeguards import may_belong_to_stack
 from driftwarden.remediation.scope import find_plan_mismatch
+from driftwarden.remediation.snapshot_values import is_from_snapshot
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.verification import WriteVerifier
 from driftwarden.remediation.writes import apply_update
@@ -268,6 +269,11 @@ class RevertWorker:
             sent=update.drifted,
             drifted=frozenset(item.path for item in scanned.differences),
             removed=frozenset(item.path for item in scanned.differences if item.printed_path in removed),
+            from_snapshot=tuple(
+                item
+                for item in scanned.differences
+                if item.printed_path in job.paths and is_from_snapshot(scanned, item)
+            ),
         )
         return _add_withheld(self._verify(job, verifier, sent), update.withheld)
 

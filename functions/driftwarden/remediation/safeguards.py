@@ -19,7 +19,8 @@ from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, DeletedResource, Path, SeverityLevel
-from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.property_paths import iter_strings, overlaps
+from driftwarden.remediation.snapshot_values import is_from_snapshot
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
@@ -68,6 +69,11 @@ _MARKED: Final = Safeguard(
 _UNVERIFIED: Final = Safeguard(
     "ownership could not be checked", SeverityLevel.MEDIUM, "another stack may declare it and stop working"
 )
+_ACCEPTED: Final = Safeguard(
+    "only the scanner's snapshot says that its acceptance has ended",
+    SeverityLevel.MEDIUM,
+    "a value that was accepted may be undone",
+)
 
 
 class SafeguardFinder:
@@ -99,6 +105,11 @@ class SafeguardFinder:
         elif difference.expected is ABSENT:
             yield from self._check_attachment(difference)
         yield from self._check_declaration(difference)
+        accepted = (
+            item.path for item in self._result.record.acceptances if item.value != difference.expected
+        )
+        if is_from_snapshot(self._result, difference) and overlaps(difference.path, accepted):
+            yield _ACCEPTED
         if _loses(_TOOL_MARKER, live, expected):
             yield _MARKED
 

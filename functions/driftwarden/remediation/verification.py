@@ -44,6 +44,7 @@ class WriteVerifier:
         drifted: Paths of all differences before the write.
         sent: Names of the top-level properties that were sent.
         removed: Paths of the undeclared values that were removed.
+        from_snapshot: The undone differences that a comparison with `baseline` does not show.
     """
 
     record: ResourceState
@@ -54,6 +55,7 @@ class WriteVerifier:
     drifted: frozenset[Path] = field(repr=False)
     sent: frozenset[str]
     removed: frozenset[Path] = field(repr=False)
+    from_snapshot: tuple[Difference, ...] = ()
 
     def verify(self, after: Properties) -> WriteCheck:
         """Compare the properties that were read after the write with the expected result.
@@ -72,6 +74,18 @@ class WriteVerifier:
             # A removal leaves the parts that ignore rules protect.
             kept = self._compare(self.baseline.values, self.desired)
             remaining += [item for item in left if item not in kept]
+        remaining += (
+            item
+            for item in self.from_snapshot
+            if not overlaps(item.path, [other.path for other in remaining])
+            and len(
+                {
+                    repr(get_element(self.record.resource_type, side, item.path))
+                    for side in (self.before, after)
+                }
+            )
+            == 1
+        )
 
         written = list_written_paths(self.record, self.before, self.desired)
         effects = find_side_effects(self.record, self.context, self.before, after, written)

@@ -71,6 +71,7 @@ class ResourceScanResult:
         code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
         code_check: Set once the code was compared with the template (see `scan/code.py`).
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
+        without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
     """
 
     record: ResourceState
@@ -86,6 +87,7 @@ class ResourceScanResult:
     code_hash: str | None = None
     code_check: CodeCheck | None = None
     removal_blocker: str = ""
+    without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
 
     @property
     def is_unchanged(self) -> bool:

@@ -116,8 +116,7 @@ def rescan_resource(
         The result, which contains secrets.
     """
     result = scanner.scan_resource(scanner.state.records[record.logical_id])
-    if settings.compare_snapshot:
-        (result,) = settings.compare_snapshot(scanner, [result])
+    (result,) = _compare_with_snapshot(scanner, [result], settings)
     (result,) = verify_code(scanner, [result], {})
     return StackEvaluator(scanner, settings.ignore, settings.only, RuleUsage()).evaluate(result)
 
@@ -171,8 +170,7 @@ def _finish_scan(
     """Compare with the snapshots, collect the remaining secrets, and only then create the findings."""
     for scanner in scanners:
         resolver.register_stack_secrets(scanner.state)
-    if settings.compare_snapshot:
-        found = list(map(settings.compare_snapshot, scanners, found))
+    found = [_compare_with_snapshot(*pair, settings) for pair in zip(scanners, found, strict=True)]
     found = [verify_code(*pair, {}) for pair in zip(scanners, found, strict=True)]
     for scanner, results in zip(scanners, found, strict=True):
         read_other_sources(scanner, settings.only, results)
@@ -183,6 +181,26 @@ def _finish_scan(
         unused = map(resolver.redactor.redact_text, usage.list_unused_warnings())
         stacks[0] = replace(stacks[0], report=replace(report, warnings=(*report.warnings, *unused)))
     return stacks
+
+
+def _compare_with_snapshot(
+    scanner: ResourceScanner, results: Sequence[ResourceScanResult], settings: ScanSettings
+) -> Sequence[ResourceScanResult]:
+    """Add what the snapshot shows. It is untrusted, so it stays out of everything that builds a request."""
+    if settings.compare_snapshot is None:
+        return results
+    return [
+        replace(
+            after,
+            record=before.record,
+            resolved_baseline=before.resolved_baseline,
+            read_context=before.read_context,
+            without_snapshot=before.differences,
+        )
+        if before.resolved_baseline and after.resolved_baseline
+        else replace(after, without_snapshot=before.differences)
+        for before, after in zip(results, settings.compare_snapshot(scanner, results), strict=True)
+    ]
 
 
 def _create_scanners(

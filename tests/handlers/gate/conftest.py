@@ -9,6 +9,7 @@ from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
 
+import boto3
 import botocore.client
 import pytest
 from botocore.exceptions import ClientError
@@ -345,6 +346,7 @@ def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) 
         **MACHINES,
         "REVERTIBLE_STACKS": json.dumps({"us-east-1/Shop": {}}),
         "STATE_BUCKET": "state",
+        "SNAPSHOT_KEY_ARN": boto3.client("kms").create_key()["KeyMetadata"]["Arn"],
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -14,6 +15,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core import errors
+from tests.handlers.gate.conftest import get_tags
 from tests.handlers.gate.interpreter import Interpreter, build_machine_arn
 
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}
@@ -325,6 +327,34 @@ class TestWithRealHandlers:
         interpreter.start("decide", review["decisions"]["approve"])
         assert interpreter.wait_for_end(run)["status"] == "SUCCEEDED"
         assert gate.live("Orders") == 30
+
+    def test_review_that_differs_from_the_plan_ends_the_run(
+        self, interpreted_gate: tuple[Any, Interpreter]
+    ) -> None:
+        gate, interpreter = interpreted_gate
+        plan = interpreter.functions["plan"]
+        interpreter.functions["plan"] = lambda event: json.loads(
+            json.dumps(plan(event)).replace("VisibilityTimeout", "Tags.note")
+        )
+        _, run = self.open_run(interpreter)
+        assert interpreter.wait_for_end(run)["error"] == "UnverifiedInvocationError"
+        assert "execute" not in interpreter.calls
+        assert not gate.list_documents("approvals")
+
+    def test_masked_value_that_changed_after_the_plan_is_kept(
+        self, interpreted_gate: tuple[Any, Interpreter]
+    ) -> None:
+        gate, interpreter = interpreted_gate
+        tag = partial(gate.harness.sqs.tag_queue, QueueUrl=gate.queues["Orders"])
+        gate.record(Tags=[{"Key": "API_KEY", "Value": "declared"}])
+        tag(Tags={"API_KEY": "Blue7-Harbor-Quartz-91"})
+        _, run = self.open_run(interpreter)
+        interpreter.wait_until(lambda: gate.list_documents("approvals"))
+        tag(Tags={"API_KEY": "Green4-Meadow-Slate-27"})
+        review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
+        interpreter.start("decide", review["decisions"]["approve"])
+        assert interpreter.wait_for_end(run)["error"] == "PartiallyReverted"
+        assert get_tags(gate, "Orders") == {"API_KEY": "Green4-Meadow-Slate-27"}
 
     def test_directly_started_run_is_rejected_and_reported(
         self, interpreted_gate: tuple[Any, Interpreter]

@@ -42,6 +42,8 @@ class PlanExecutor:
     stack: RevertibleStack
     execution: str
     clock: Callable[[], datetime]
+    has_requested_values: Callable[[PlanEntry], bool]
+    """Tests whether the masked values of a fresh plan's entry are those of the approval request."""
     before_batch: Callable[[], None]
     """Called before each batch of resources. It raises to stop the revert."""
 
@@ -94,7 +96,7 @@ class PlanExecutor:
         record = _ResultRecorder(self, decision)
         ready = []
         for task in approved:
-            remaining, conflict = _revalidate_task(task, current)
+            remaining, conflict = _revalidate_task(task, current, self.has_requested_values)
             if conflict and task.logical_id in previous_results:
                 record(
                     task,
@@ -161,7 +163,9 @@ def _build_tasks(plan: PlanContent, decision: Decision) -> list[RevertTask]:
     ]
 
 
-def _revalidate_task(task: RevertTask, current: PlanContent) -> tuple[RevertTask | None, str]:
+def _revalidate_task(
+    task: RevertTask, current: PlanContent, has_requested_values: Callable[[PlanEntry], bool]
+) -> tuple[RevertTask | None, str]:
     """Compare a task with a fresh plan. Return the remaining work and the conflict, if any."""
     name = task.logical_id
     step = next((entry for entry in current.resources if entry.logical_id == name), None)
@@ -170,6 +174,10 @@ def _revalidate_task(task: RevertTask, current: PlanContent) -> tuple[RevertTask
     unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
     reasons = (_find_conflict(task.step, step, refused), _find_conflict(task.removal, removal, unreadable))
     conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
+    if not conflict and not all(
+        map(has_requested_values, filter(None, (task.step and step, task.removal and removal)))
+    ):
+        conflict = "a masked value changed, or the request has no digest of it"
     remaining = replace(
         task,
         selected_changes=None if step is None else task.selected_changes,

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.remediation.approval.console_links import build_state_machine_url
 from driftwarden.remediation.approval.documents import PlanDocument
+from driftwarden.remediation.approval.masked_values import MaskedValueDigests
 from driftwarden.remediation.approval.notification import NotificationLinks
 from driftwarden.remediation.approval.notification_fields import (
     ApproveCommand,
@@ -22,12 +23,15 @@ MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
 
 
-def build_review(plan: PlanDocument, links: NotificationLinks) -> dict[str, Any]:
+def build_review(
+    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueDigests
+) -> dict[str, Any]:
     """Summarize a redacted plan within the Step Functions payload limit.
 
     Returns:
         The `warnings`, `resources`, `removals` and `refused` entries that fit, most severe first;
-        `omitted`, the number left out of each list; and the inputs for the `decide` state machine.
+        `omitted`, the number left out of each list; the inputs for the `decide` state machine; and
+        `maskedValues`, if there are any, for the executor.
     """
     content = plan.plan
     commands = ApproveCommand(links.deployment, plan.plan_id)
@@ -55,6 +59,7 @@ def build_review(plan: PlanDocument, links: NotificationLinks) -> dict[str, Any]
         "decisions": build_decision_inputs(plan),
         "decideConsole": build_state_machine_url(links.decide),
         "fullPlan": links.document.console_url,
+        **({"maskedValues": masked_values.model_dump(mode="json")} if masked_values.key else {}),
     }
 
 

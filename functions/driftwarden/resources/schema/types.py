@@ -74,6 +74,11 @@ class Shape:
         return bool(self.node.get("caseless"))
 
     @property
+    def enum(self) -> tuple[str, ...]:
+        """The strings that the value is limited to; empty if the bundled schema lists none."""
+        return tuple(self.node.get("enum", ()))
+
+    @property
     def required(self) -> bool:
         """Whether the parent object requires this property."""
         return bool(self.node.get("required"))
