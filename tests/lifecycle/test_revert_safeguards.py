@@ -96,7 +96,7 @@ def test_partial_scans_mask_what_a_full_scan_masks(sandbox: Sandbox, recorded: s
         sandbox.scan(),
         scan_single_resource(
             state, state.records["Copy"], sandbox.clients, settings=ScanSettings(), redactor=Redactor()
-        ),
+        ).report,
     ]
     sandbox.settings = ScanSettings(only=ResourceSelector.parse(["Copy"]))
     assert [report.findings[0].live for report in (*reports, sandbox.scan())] == ["***"] * 3

@@ -124,7 +124,7 @@ for command in (init, scan, doctor, predeploy, revert, history, explain, index, 
 @deployment_option
 @ignore_file_option
 @click.option(
-    "--why", metavar="RESOURCE", help="Show the comparison rule applied to each value of a resource."
+    "--why", metavar="RESOURCE", help="Show what was decided about each value of a resource, and why."
 )
 @click.option(
     "--only",
@@ -240,10 +240,10 @@ def _run_why(
 ) -> int:
     if len(stacks) != 1 or options["accept"] or options["revert"]:
         raise UsageError("--why requires exactly one stack and cannot be combined with --accept or --revert.")
-    from driftwarden.cli.commands.inspect import print_rule_traces
+    from driftwarden.cli.commands.inspect import print_decisions
 
     session = create_session(redactor, options, as_json=as_json)
-    return print_rule_traces(
+    return print_decisions(
         session,
         stacks[0],
         options["why"],
@@ -315,7 +315,7 @@ def permissions(
 
 @program.command()
 @click.option("--jsonl", is_flag=True, required=True, help="One JSON object per line on stdin and stdout.")
-@click.option("--why", is_flag=True, help="Include the rule applied to each differing path.")
+@click.option("--why", is_flag=True, help="Include the decision about each path, and its rule.")
 def compare(*, jsonl: bool, why: bool) -> int:
     """Compare recorded and live properties offline."""
     from driftwarden.cli.offline_compare import compare_lines

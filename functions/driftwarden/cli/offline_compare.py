@@ -9,16 +9,17 @@ from typing import Any
 import orjson
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.explain import RuleTrace, explain_differences, record_rule_matches
+from driftwarden.compare.explain import Decision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
-from driftwarden.core.findings import Kind
-from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.findings import Kind, ResourceResult
+from driftwarden.core.model import ABSENT, Outcome, Path, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.formats.cdkd import serialize_change
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
-from driftwarden.scan.expected import ExpectedStateBuilder, explain_expectation
+from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.expected import ExpectedStateBuilder
+from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets import (
     OfflineResolver,
     ResolvedBaseline,
@@ -46,7 +47,7 @@ def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterato
 
     Args:
         lines: JSON objects with `id`, the fields of a state entry, and `aws` (live properties or null).
-        why: Add `"why": [{"path", "accepted", "rule", "declared", "evidence"?}]` for each differing path.
+        why: Add `"why": [{"path", "decision", "accepted", "rule", "declared"?, "evidence"?}]`.
 
     Returns:
         `{"id", "outcome", "changes", "appeared"?, "templateMismatches"?, "cause"?}` per line, in order. An
@@ -111,18 +112,22 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         strict=False,
     ).build(record, baseline)
     record, baseline = expected.record, expected.baseline
-    with record_rule_matches() as applied_rules:
-        differences = expected.compare(live, context)
-    for sibling in state.records.values() if differences else ():
+    decisions: list[Decision] | None = [] if why else None
+    differences = expected.compare(live, context, decisions)
+    for sibling in state.records.values() if differences or why else ():
         for credential in collect_recorded_credentials(sibling):
             baseline.redactor.add(credential)
     verdict = _build_verdict(differences, baseline, record)
-    if why:
-        compared = explain_differences(
-            record.resource_type, baseline.values, live, tuple(differences), applied_rules
+    if decisions is not None:
+        result = ResourceScanResult(
+            record=record,
+            resource=ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN),
+            differences=tuple(differences),
+            resolved_baseline=baseline,
+            live=live,
+            decisions=tuple(decisions),
         )
-        traces = explain_expectation(record, differences, compared)
-        verdict["why"] = [_serialize_trace(trace, baseline) for trace in traces]
+        verdict["why"] = [row.to_json() for row in explain_result(result)]
     return verdict
 
 
@@ -137,10 +142,6 @@ def _build_verdict(
     if verdict["changes"]:
         verdict["outcome"] = "drifted"
     return verdict if baseline.cause is None else verdict | {"cause": str(baseline.cause)}
-
-
-def _serialize_trace(trace: RuleTrace, baseline: ResolvedBaseline) -> dict[str, Any]:
-    return trace.to_json(format_path(baseline.redactor.redact_path(trace.path)))
 
 
 def _build_state(case: Mapping[str, Any], record: ResourceState) -> StackState:

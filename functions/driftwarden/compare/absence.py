@@ -6,12 +6,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.explain import trace_rule
+from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import ValueComparator, is_disabled, is_empty
 from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 
+@trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)
 def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool:
     """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
     if value is None or (is_empty(value) and not prop.closed) or prop.is_default(value):
@@ -19,35 +20,43 @@ def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool
     return (value == "" and not prop.free) or values.has_no_user_tags(prop, value)
 
 
-@trace_rule("The recorded value is equivalent to an unset property.")
 def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
     """Return whether the recorded value `state` matches a property that AWS did not return."""
-    if is_unset(values, prop, state) or (isinstance(state, SecretText) and prop.never_read_back):
+    if is_unset(values, prop, state) or (
+        isinstance(state, SecretText) and prop.never_read_back and _may_be_omitted(prop)
+    ):
         return True
-    if not values.observed and (_is_omitted_by_aws(prop, state) or _is_reset_value(prop, state)):
+    if not values.observed and (
+        _may_be_omitted(prop) or _is_false_flag(prop, state) or _is_reset_value(prop, state)
+    ):
         return True
     if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
         return _has_only_defaults(values, prop, state)
     return False
 
 
-@trace_rule("AWS may omit write-only, create-only and deprecated properties, and flags that are false.")
-def _is_omitted_by_aws(prop: PropertyContext, state: Any) -> bool:
-    if prop.never_read_back or prop.create_only or prop.deprecated:
-        return True
+@trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)
+def _may_be_omitted(prop: PropertyContext) -> bool:
+    return prop.never_read_back or prop.create_only or prop.deprecated
+
+
+@trace_rule("AWS omits flags that are false.", Verdict.DEFAULT)
+def _is_false_flag(prop: PropertyContext, state: Any) -> bool:
     if isinstance(state, Mapping | list) or prop.free:
         return False
     disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
     return disabled and prop.get_default(resource={}) not in (True, "true")
 
 
-@trace_rule("The template spells out the default, or the value that clears the setting, and AWS omits it.")
+@trace_rule("AWS omits the declared value, which is the default or clears the setting.", Verdict.DEFAULT)
 def _is_reset_value(prop: PropertyContext, state: Any) -> bool:
     known = (prop.get_default(), prop.declaration.reset_value)
     return any(value is not ABSENT and stringify_scalar(value) == stringify_scalar(state) for value in known)
 
 
-@trace_rule("A required field cannot have been removed, so AWS omitted it from the response.")
+@trace_rule(
+    "A required field cannot have been removed, so AWS omitted it from the response.", Verdict.NOT_CHECKED
+)
 def is_required_scalar(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
     """Return whether the recorded value `state` is a scalar that the schema requires."""
     is_scalar = not isinstance(state, Mapping | list)

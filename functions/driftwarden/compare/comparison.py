@@ -10,6 +10,7 @@ from typing import Any
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.explain import Decision, record_decision, record_decisions
 from driftwarden.compare.ownership import apply_ownership
 from driftwarden.compare.undeclared import find_undeclared
 from driftwarden.compare.values import is_empty
@@ -18,7 +19,11 @@ from driftwarden.core.model import ABSENT, ResourceState
 
 
 def compare(
-    record: ResourceState, baseline: Mapping[str, Any], live: Mapping[str, Any], context: ComparisonContext
+    record: ResourceState,
+    baseline: Mapping[str, Any],
+    live: Mapping[str, Any],
+    context: ComparisonContext,
+    decisions: list[Decision] | None = None,
 ) -> ComparisonResult:
     """Compare a resource's baseline with its live properties.
 
@@ -27,13 +32,15 @@ def compare(
         baseline: `record.baseline` with dynamic references resolved to `SecretText`, a string or UNKNOWN.
         live: Properties read from AWS, in CloudFormation format.
         context: The stack that contains the resource.
+        decisions: Receives the reason for each value that is not reported.
 
     Returns:
         The drifted and undeclared values. Changes carry the original, unmasked values. A list that differs is
         reported whole, except for the elements that other stacks declare.
     """
-    record, baseline = apply_controllers(record, baseline, live, context)
-    result = _compare_within_stack(record, baseline, live, context)
+    with record_decisions(decisions):
+        record, baseline = apply_controllers(record, baseline, live, context)
+        result = _compare_within_stack(record, baseline, live, context)
     if not (result.changes or result.undeclared):
         return result
     differ = ResourceDiffer.from_record(record, baseline, context)
@@ -45,6 +52,8 @@ def _compare_within_stack(
     record: ResourceState, baseline: Mapping[str, Any], live: Mapping[str, Any], context: ComparisonContext
 ) -> ComparisonResult:
     if baseline == live and record.properties.keys() <= live.keys():
+        for key, value in live.items():
+            record_decision((key,), value)
         return ComparisonResult()
     differ = ResourceDiffer.from_record(record, baseline, context)
     changes: list[Difference] = []
@@ -52,6 +61,7 @@ def _compare_within_stack(
     for key, state in baseline.items():
         aws = live.get(key, ABSENT)
         if state == aws:
+            record_decision((key,), aws)
             continue
         if aws is ABSENT:
             aws = differ.get_alternate_value(key, state, live)

@@ -15,15 +15,26 @@ from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.explain import trace_rule
+from driftwarden.compare.explain import (
+    Verdict,
+    record_decision,
+    record_removed,
+    skip_tracing,
+    trace_elements,
+    trace_rule,
+)
 from driftwarden.compare.lists import ListComparator
-from driftwarden.compare.objects import are_both_disabled, flatten_api_fields, selects_other_variant
+from driftwarden.compare.objects import (
+    are_both_disabled,
+    diff_entries,
+    flatten_api_fields,
+    selects_other_variant,
+)
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
 from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.compare.values import (
     ValueComparator,
-    is_canonically_equal,
     is_empty,
     is_inactive_setting,
 )
@@ -66,6 +77,7 @@ class ResourceDiffer:
             template=TemplateView(record.properties),
         )
 
+    @skip_tracing
     def matches_template(self, prop: PropertyContext, template: Any, aws: Any) -> bool:
         """Return whether a live value matches a template value, ignoring fields that AWS filled in."""
         return self.template_differ.is_equivalent(prop, template, aws)
@@ -124,9 +136,11 @@ class ResourceDiffer:
         if self.is_equivalent(prop, state, remaining) or is_unset(self.values, prop, remaining):
             return ()
         if is_policy(try_parse_json(remaining)) and siblings.has_policy_resource(self.record, self.context):
+            record_decision(prop.path, aws, Verdict.EXPLAINED, "A policy resource of the stack declares it.")
             return ()
         return (Difference(path=prop.path, expected=state, live=remaining),)
 
+    @trace_rule()
     def is_equivalent(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """Return whether there are no differences at or below this property."""
         return next(self.walk(prop, state, aws), None) is None
@@ -134,6 +148,7 @@ class ResourceDiffer:
     def walk(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Difference]:
         """Yield all differences at or below this property."""
         if (state is UNKNOWN and not self._is_confirmed_absent(prop, aws)) or aws is UNKNOWN or state == aws:
+            record_decision(prop.path, (state, aws))
             return
         if self._has_template_value(prop, state):
             yield from self.template_differ.walk(prop, state, aws)
@@ -206,16 +221,17 @@ class ResourceDiffer:
             return iter(())
         if isinstance(state, Mapping) and isinstance(aws, Mapping):
             if self.values.are_tags(prop, state, aws):
-                return self._diff_tag_maps(prop, state, aws)
+                tags = self.values.get_user_tags(prop, {**state, **aws}) or ()
+                return diff_entries(prop, tags, (state, aws), (state, aws))
             documents = self.values.normalize_policies(state, aws)
             if documents is not None:
-                return self._diff_policies(prop, state, aws, documents)
+                return diff_entries(prop, documents[0] | documents[1], (state, aws), documents)
             return self._diff_maps(prop, state, aws)
         if isinstance(state, list) and isinstance(aws, list):
             return iter(()) if self._are_lists_equivalent(prop, state, aws) else None
         return iter(()) if self._is_same_document(prop, state, aws) else None
 
-    @trace_rule("Both values contain the same JSON document, as a string or as an object.")
+    @trace_rule("Both values hold equivalent JSON documents, as a string or as an object.")
     def _is_same_document(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         documents = self.values.parse_documents(prop, state, aws)
         if documents is None:
@@ -226,21 +242,15 @@ class ResourceDiffer:
             replace(content, free=True, literal=content.literal or both_strings), *documents
         )
 
+    @trace_rule()
     def _are_lists_equivalent(self, prop: PropertyContext, state: list[Any], aws: list[Any]) -> bool:
-        rules = ListComparator(
-            prop=prop, observed=self.observed, is_equivalent=self._build_element_comparator(prop, state)
-        )
+        is_equivalent = trace_elements(self._build_element_comparator(prop, state), prop.path, state, aws)
+        rules = ListComparator(prop=prop, observed=self.observed, is_equivalent=is_equivalent)
         declared = self.template.get_value(prop)
         if rules.are_equivalent(state, aws, declared):
             return True
         remaining = self.remove_sibling_values(prop, state, aws)
-        return self._has_sibling_elements(prop, aws, remaining) and rules.are_equivalent(
-            state, remaining, declared
-        )
-
-    @trace_rule("Other resources of the stack added the extra list elements.")
-    def _has_sibling_elements(self, prop: PropertyContext, aws: Any, remaining: Any) -> bool:
-        return remaining is not aws
+        return remaining is not aws and rules.are_equivalent(state, remaining, declared)
 
     def _build_element_comparator(
         self, prop: PropertyContext, state: list[Any]
@@ -273,30 +283,11 @@ class ResourceDiffer:
 
     def remove_sibling_values(self, prop: PropertyContext, state: Any, aws: Any) -> Any:
         """Return the live value without the parts that other resources of the stack manage."""
-        return siblings.remove_sibling_values(
+        remaining = siblings.remove_sibling_values(
             self.record, self.context, prop, state, aws, self.matches_template
         )
-
-    def _diff_policies(
-        self,
-        prop: PropertyContext,
-        state: Mapping[str, Any],
-        aws: Mapping[str, Any],
-        canonical: tuple[Any, Any],
-    ) -> Iterator[Difference]:
-        state_value, live_value = canonical
-        for key in {**state_value, **live_value}:
-            if not is_canonically_equal(state_value.get(key, ABSENT), live_value.get(key, ABSENT)):
-                path = (*prop.path, key)
-                yield Difference(path=path, expected=state.get(key, ABSENT), live=aws.get(key, ABSENT))
-
-    def _diff_tag_maps(
-        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
-    ) -> Iterator[Difference]:
-        for key in self.values.get_user_tags(prop, {**state, **aws}) or ():
-            state_value, live_value = state.get(key, ABSENT), aws.get(key, ABSENT)
-            if not is_canonically_equal(state_value, live_value):
-                yield Difference(path=(*prop.path, key), expected=state_value, live=live_value)
+        record_removed(prop.path, aws, remaining, "Other resources of the stack set the extra values.")
+        return remaining
 
     def _diff_maps(
         self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
@@ -372,14 +363,17 @@ class ResourceDiffer:
         is_unknown = any(value.path == prop.path for value in self.record.unknown_values)
         return (aws is ABSENT or aws is None) and not prop.never_read_back and not is_unknown
 
-    @trace_rule("The service sets this value when none is given.")
     def matches_default(self, prop: PropertyContext, aws: Any) -> bool:
         """Return whether a live value is the property's default, in any equivalent format."""
         default = prop.get_default(resource={})
-        is_known = default is not ABSENT and not is_deeply_empty(default)
-        return is_known and self.matches_template(prop, default, aws)
+        return default is not ABSENT and not is_deeply_empty(default) and self.is_default(prop, default, aws)
 
-    @trace_rule("The added value is a default, is declared, or was set by another resource of the stack.")
+    @trace_rule("AWS sets this value when none is given.", Verdict.DEFAULT)
+    def is_default(self, prop: PropertyContext, default: Any, aws: Any) -> bool:
+        """Return whether a live value matches a given default, ignoring fields that AWS filled in."""
+        return self.template_differ.is_equivalent(prop, default, aws)
+
+    @trace_rule("The added value is declared, or was set by another resource of the stack.")
     def _is_expected_addition(self, prop: PropertyContext, aws: Any) -> bool:
         if is_unset(self.values, prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
             return True

@@ -1,66 +1,106 @@
-"""Explain which comparison rule accepted or rejected each difference.
+"""Record the decisions of a comparison, for `--why`.
 
-Rule matches are recorded only within `record_rule_matches`.
+Nothing is recorded outside `record_decisions`. A rule that does not match discards the decisions made on its
+behalf, so that only the attempt that succeeded remains. `scan/decisions.py` turns them into output.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from enum import StrEnum
 from functools import wraps
-from typing import Any, Final, ParamSpec
+from typing import Any, Final, ParamSpec, TypeAlias
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
-from driftwarden.core.property_paths import get_value, overlaps
-from driftwarden.resources.registry import find_source_file, get_declaration
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.types import Prop
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.core.model import UNKNOWN, Path, SecretText
+from driftwarden.core.property_paths import iter_nodes
 
 P = ParamSpec("P")
-
-RuleMatches = list[tuple[PropertyContext, str, str]]
-"""The property, rule description and source file of each rule that matched."""
-
-_rule_matches: ContextVar[RuleMatches | None] = ContextVar("listener", default=None)
-
-_NO_RULE_MESSAGE: Final = "No rule treats these values as equivalent"
-_UNDECLARED_MESSAGE: Final = "The value is undeclared and is not an AWS default"
+ElementCheck: TypeAlias = Callable[[PropertyContext, Any, Any], bool]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RuleTrace:
-    """Explains why a difference at one path is or is not drift. Contains no property values.
+class Verdict(StrEnum):
+    """What was decided about a value. The value is its name in output."""
+
+    EQUAL = "equal"
+    DEFAULT = "default"
+    EXPLAINED = "explained"
+    NOT_CHECKED = "not checked"
+    DIFFERS = "drift"
+
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the value was checked and is as expected."""
+        return self not in (Verdict.NOT_CHECKED, Verdict.DIFFERS)
+
+
+@dataclass(frozen=True, slots=True)
+class Decision:
+    """The verdict on one path. It contains no values, but the keys of its path are not redacted.
 
     Attributes:
-        accepted: True if the difference is not drift.
-        rule: Description of the deciding rule.
-        source_file: Where the rule is defined or, if none matched, where one would be added.
-        evidence: The source that the property's declaration cites, if any.
+        path: Includes the positions of live list elements.
+        rule: The explanation that users see.
+        origin: The module that defines the rule, if a named one decided.
+        covers: False if the values nested in this one need decisions of their own.
     """
 
     path: Path
-    accepted: bool
+    verdict: Verdict
     rule: str
-    source_file: str
-    evidence: str = ""
-
-    def to_json(self, path: str) -> dict[str, object]:
-        """Return the trace as a JSON object, using the given redacted path."""
-        fields = {"path": path, "accepted": self.accepted, "rule": self.rule, "declared": self.source_file}
-        return fields | ({"evidence": self.evidence} if self.evidence else {})
+    origin: str = ""
+    covers: bool = True
 
 
-def trace_rule(description: str) -> Callable[[Callable[P, bool]], Callable[P, bool]]:
-    """Decorate a comparison predicate so that its matches can be recorded.
+_EQUAL_RULE: Final = "The live value equals the expected value."
+_UNKNOWN_RULE: Final = "All or part of the value is masked, withheld or an unresolved reference."
+_decisions: ContextVar[list[Decision] | None] = ContextVar("decisions", default=None)
+
+
+@contextmanager
+def record_decisions(decisions: list[Decision] | None) -> Iterator[None]:
+    """Append this thread's decisions to a list until the block exits. None records nothing."""
+    token = _decisions.set(decisions)
+    try:
+        yield
+    finally:
+        _decisions.reset(token)
+
+
+def record_decision(
+    path: Path, values: object, verdict: Verdict = Verdict.EQUAL, rule: str = _EQUAL_RULE, origin: str = ""
+) -> None:
+    """Record a decision about `values`. If they contain UNKNOWN, which matches anything, it is no check."""
+    if (decisions := _decisions.get()) is not None:
+        if any(node is UNKNOWN for node in iter_nodes(values)):
+            verdict, rule = Verdict.NOT_CHECKED, _UNKNOWN_RULE
+        decisions.append(Decision(path, verdict, rule, origin))
+
+
+def record_removed(path: Path, live: object, remaining: object, rule: str) -> None:
+    """Record that a rule explains the parts of a live value that `remaining` lacks."""
+    if (decisions := _decisions.get()) is not None and live != remaining:
+        decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers=not isinstance(live, list)))
+        if isinstance(live, list):
+            kept = remaining if isinstance(remaining, list) else []
+            removed = (index for index, item in enumerate(live) if item not in kept)
+            decisions += (Decision((*path, index), Verdict.EXPLAINED, rule) for index in removed)
+
+
+def trace_rule(
+    rule: str = "", verdict: Verdict = Verdict.EXPLAINED, *, covers: bool = True
+) -> Callable[[Callable[P, bool]], Callable[P, bool]]:
+    """Decorate a comparison predicate so that a match is recorded as a decision.
 
     The predicate must take a positional `PropertyContext`, or be a method of an object with one in `prop`.
 
     Args:
-        description: The explanation that `--why` shows to users.
+        rule: The explanation that users see. If empty, a match keeps only the decisions made on its behalf.
+        verdict: What a match means.
+        covers: False if the predicate can match without looking at every nested value.
     """
 
     def decorate(predicate: Callable[P, bool]) -> Callable[P, bool]:
@@ -68,12 +108,13 @@ def trace_rule(description: str) -> Callable[[Callable[P, bool]], Callable[P, bo
 
         @wraps(predicate)
         def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
-            matched = predicate(*args, **kwargs)
-            if matched and (matches := _rule_matches.get()) is not None:
-                context = next((arg for arg in args if isinstance(arg, PropertyContext)), None)
-                context = context or getattr(args[0], "prop", None)
-                if isinstance(context, PropertyContext):
-                    matches.append((context, description, origin))
+            if (decisions := _decisions.get()) is None:
+                return predicate(*args, **kwargs)
+            inner: list[Decision] = []
+            with record_decisions(inner):
+                matched = predicate(*args, **kwargs)
+            if matched:
+                decisions += _conclude(Decision((), verdict, rule, origin, covers), inner, args)
             return matched
 
         return wrapper
@@ -81,127 +122,57 @@ def trace_rule(description: str) -> Callable[[Callable[P, bool]], Callable[P, bo
     return decorate
 
 
-@contextmanager
-def record_rule_matches() -> Iterator[RuleMatches]:
-    """Yield a list that collects this thread's rule matches until the block exits."""
-    matches: RuleMatches = []
-    token = _rule_matches.set(matches)
-    try:
-        yield matches
-    finally:
-        _rule_matches.reset(token)
-
-
-def explain_differences(
-    type_name: str,
-    baseline: Mapping[str, Any],
-    live: Mapping[str, Any],
-    changes: tuple[Difference, ...],
-    matches: RuleMatches,
-) -> Iterator[RuleTrace]:
-    """Yield a trace for each path at which the raw baseline and live values differ.
-
-    Args:
-        type_name: CloudFormation type name.
-        baseline: The resolved baseline that was compared.
-        live: Properties read from AWS.
-        changes: The changes that the comparison reported.
-        matches: Collected by `record_rule_matches` during that comparison.
-    """
-    reported = [change.path for change in changes]
-    for path in _iter_differing_paths((), baseline, live):
-        ancestor_matches = [
-            entry for entry in matches if path[: len(entry[0].path)] == entry[0].path and entry[0].path
+def _conclude(decision: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
+    """Return the decisions made on behalf of a rule that matched, followed by its own."""
+    if not decision.rule:
+        return inner
+    path = (next((arg for arg in args if isinstance(arg, PropertyContext)), None) or args[0].prop).path
+    if any(isinstance(arg, SecretText) for arg in args):
+        inner = [item for item in inner if item.path == path]  # The keys of a secret document are secret.
+    if decision.verdict is Verdict.DEFAULT:
+        inner = [
+            replace(decision, path=d.path, covers=d.covers) if d.verdict.is_accepted else d for d in inner
         ]
-        if overlaps(path, reported):
-            context = _get_context(type_name, path)
-            undeclared = get_value(baseline, path) is ABSENT
-            yield RuleTrace(
-                path=path,
-                accepted=False,
-                rule=f"{_UNDECLARED_MESSAGE}."
-                if undeclared
-                else f"{_NO_RULE_MESSAGE}{_describe_kind(context)}.",
-                source_file=_get_source_file(context, ""),
-                evidence=_get_evidence(context),
-            )
-        elif ancestor_matches:
-            context, description, origin = max(ancestor_matches, key=lambda entry: len(entry[0].path))
-            yield RuleTrace(
-                path=path,
-                accepted=True,
-                rule=f"{description.rstrip('.')}{_describe_kind(context)}.",
-                source_file=_get_source_file(context, origin),
-                evidence=_get_evidence(context),
-            )
-        else:
-            description, origin = _explain_implicit_match(get_value(baseline, path))
-            yield RuleTrace(path=path, accepted=True, rule=description, source_file=origin)
+    if inner or not decision.covers:
+        return [*inner, replace(decision, path=path, covers=False)]
+    with record_decisions(inner):
+        record_decision(path, args, decision.verdict, decision.rule, decision.origin)
+    return inner
 
 
-def _iter_differing_paths(path: Path, state: Any, aws: Any) -> Iterator[Path]:
-    if state == aws and type(state) is type(aws):
-        return
-    if isinstance(state, Mapping) and isinstance(aws, Mapping):
-        for key in {**state, **aws}:
-            yield from _iter_differing_paths((*path, key), state.get(key, ABSENT), aws.get(key, ABSENT))
-    else:
-        yield path
+def skip_tracing(predicate: Callable[P, bool]) -> Callable[P, bool]:
+    """Decorate a predicate that looks something up by comparing, and so decides nothing about a value."""
+
+    @wraps(predicate)
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
+        if _decisions.get() is None:
+            return predicate(*args, **kwargs)
+        with record_decisions(None):
+            return predicate(*args, **kwargs)
+
+    return wrapper
 
 
-def _get_context(type_name: str, path: Path) -> PropertyContext:
-    context = get_root_context(type_name)
-    for step in path:
-        context = context.get_child(step) if isinstance(step, str) else context.element
-    return context
+def trace_elements(check: ElementCheck, path: Path, expected: list[Any], live: list[Any]) -> ElementCheck:
+    """Return a check of list elements that adds the live element's position to the paths of its decisions.
 
-
-def _describe_kind(context: PropertyContext) -> str:
-    comparison_kind = (
-        context.declared_kind
-        or context.value_kind
-        or (ComparisonKind.SET if context.shape.unordered else None)
-    )
-    if isinstance(comparison_kind, KeyedList):
-        return f" (compared as a list keyed by {', '.join(comparison_kind.key_fields)})"
-    return f" (compared as {comparison_kind.value})" if isinstance(comparison_kind, ComparisonKind) else ""
-
-
-def _get_declaration(context: PropertyContext) -> Prop | None:
-    """Return the property's declaration if it affects comparison."""
-    spec = get_declaration(context.rules.name)
-    prop = spec.properties.get(".".join(context.pattern)) if spec else None
-    return prop if prop and prop.has_comparison_rules else None
-
-
-def _get_evidence(context: PropertyContext) -> str:
-    declaration = _get_declaration(context)
-    return declaration.evidence if declaration else ""
-
-
-def _get_source_file(context: PropertyContext, origin: str) -> str:
-    """Return where the property's rule is defined: the type's module, the schema or the generic rule.
-
-    If no rule applies, return the type's module, where one would be added.
+    Elements that are identical to expected ones are recorded at once, because they are paired unchecked.
     """
-    spec = get_declaration(context.rules.name)
-    if spec and _get_declaration(context):
-        return find_source_file(spec)
-    shape = context.shape
-    if context.value_kind:
-        return (
-            "the registry schema" if shape.is_resource_reference or shape.format else "compare/name_rules.py"
-        )
-    by_schema = context.read_only or context.create_only or shape.unordered or shape.has_default()
-    if by_schema and origin != "compare/values.py":
-        return "the registry schema"
-    return origin or (find_source_file(spec) if spec else "the registry schema")
+    if _decisions.get() is None:
+        return check
+    unpaired, depth = list(expected), len(path)
+    for index, item in enumerate(live):
+        if item in unpaired:
+            unpaired.remove(item)
+            record_decision((*path, index), item)
 
+    def traced(prop: PropertyContext, state: Any, element: Any) -> bool:
+        inner: list[Decision] = []
+        with record_decisions(inner):
+            result = check(prop, state, element)
+        if (decisions := _decisions.get()) is not None:
+            positions = [index for index, item in enumerate(live) if item is element]
+            decisions += (replace(d, path=(*path, i, *d.path[depth:])) for i in positions for d in inner)
+        return result
 
-def _explain_implicit_match(state: Any) -> tuple[str, str]:
-    """Return the description and source file for a difference accepted without a traced rule."""
-    if state is UNKNOWN:
-        return "The recorded value is masked or an unresolved reference.", "compare/differ.py"
-    if state is ABSENT:
-        return "The value is undeclared and may be an AWS default.", "compare/undeclared.py"
-    return "A number, boolean or timestamp equals its string form.", "compare/values.py"
+    return traced

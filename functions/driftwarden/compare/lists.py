@@ -31,7 +31,7 @@ class ListComparator:
     observed: bool
     is_equivalent: Callable[[PropertyContext, Any, Any], bool]
 
-    @trace_rule("Both lists contain the same elements.")
+    @trace_rule("Each expected element matches a live one.", covers=False)
     def are_equivalent(self, state: list[Any], aws: list[Any], declared: Any) -> bool:
         """Compare two lists. `declared` is the template's value for this property."""
         left = [item for item in state if item is not None]
@@ -45,11 +45,15 @@ class ListComparator:
             missing, extra = find_unmatched(left, right, self._is_same_element)
             return not missing and (not self.observed or all(map(_is_disabled_element, extra)))
         if self.prop.is_header_list:
-            return sorted(map(_lower, left), key=repr) == sorted(map(_lower, right), key=repr)
+            return self._match_headers(left, right)
         is_set = self.prop.is_filter_map_entry or self._is_set(left, right)
         if rule is ComparisonKind.SET or (rule is not ComparisonKind.ORDERED and is_set):
             return len(left) == len(right) and find_unmatched(left, right, self._is_same_element) == ([], [])
         return len(left) == len(right) and all(map(self._is_same_element, left, right))
+
+    @trace_rule("The header names are equal, ignoring order and case.")
+    def _match_headers(self, left: list[Any], right: list[Any]) -> bool:
+        return sorted(map(_lower, left), key=repr) == sorted(map(_lower, right), key=repr)
 
     def _is_same_element(self, state: Any, aws: Any) -> bool:
         return self.is_equivalent(self.prop.element, state, aws)

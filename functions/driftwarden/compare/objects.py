@@ -1,12 +1,15 @@
-"""Rules that apply to an object as a whole, before its fields are compared."""
+"""Rules that apply to an object, tag map or policy as a whole, before its fields are compared."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from driftwarden.compare.explain import Verdict, record_decision
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.values import has_enabled_false
+from driftwarden.compare.values import has_enabled_false, is_canonically_equal
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Properties
 
 
 def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -33,3 +36,16 @@ def are_both_disabled(prop: PropertyContext, state: Mapping[str, Any], aws: Mapp
     is_flat = not any(isinstance(value, Mapping | list) for value in state.values())
     own_flag = prop.name.removesuffix("Specification") + "Enabled"
     return is_flat and all(has_enabled_false(side) or side.get(own_flag) is False for side in (state, aws))
+
+
+def diff_entries(
+    prop: PropertyContext, keys: Iterable[str], sides: Iterable[Properties], canonical: Iterable[Properties]
+) -> Iterator[Difference]:
+    """Yield the entries of two tag maps or policies, expected and live, whose canonical forms differ."""
+    for key in keys:
+        path, values = (*prop.path, key), [side.get(key, ABSENT) for side in canonical]
+        if is_canonically_equal(*values):
+            record_decision(path, values, Verdict.EXPLAINED, "The canonical forms of both values are equal.")
+        else:
+            expected, live = (side.get(key, ABSENT) for side in sides)
+            yield Difference(path=path, expected=expected, live=live)

@@ -11,7 +11,6 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.context import ComparisonResult
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import replace_element
-from driftwarden.compare.explain import RuleTrace
 from driftwarden.compare.foreign_values import is_deploying, matches_policy
 from driftwarden.compare.siblings.other_stacks import list_shared_properties
 from driftwarden.compare.siblings.owned import has_policy_resource
@@ -111,39 +110,6 @@ def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bo
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.find_policy_resources(difference.live).values()
     return any(has_masked(owner.properties) for owner in owners)
-
-
-def explain_ownership(
-    differ: ResourceDiffer, live: Properties, traces: Iterable[RuleTrace]
-) -> Iterator[RuleTrace]:
-    """Add to `--why` explanations the other stacks that declare all or part of a live value.
-
-    Args:
-        differ: The differ of the resource.
-        live: Properties read from AWS.
-        traces: Explanations from `explain_differences`.
-
-    Yields:
-        One trace per input, in order; unchanged if no other stack is involved.
-    """
-    for trace in traces:
-        name = str(trace.path[0])
-        owners = [
-            ref for shared in list_shared_properties(differ, [trace.path]) for ref in shared.list_owners(live)
-        ]
-        if name not in differ.record.properties:
-            owners += _list_policy_owners(differ, live.get(name))
-        if owners and trace.accepted:
-            rule = f"Declared by stack {_format_stacks(owners)}."
-            yield RuleTrace(path=trace.path, accepted=True, rule=rule, source_file="compare/ownership.py")
-        elif owners:
-            yield replace(
-                trace, rule=f"{trace.rule} What stack {_format_stacks(owners)} declares is excluded."
-            )
-        elif conflict := _describe_conflict(differ, name, live):
-            yield replace(trace, rule=f"{trace.rule} Stack {conflict} declares the live value.")
-        else:
-            yield trace
 
 
 def _annotate(

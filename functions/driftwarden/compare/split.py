@@ -12,6 +12,7 @@ from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import has_elements, index_elements
+from driftwarden.compare.explain import Decision
 from driftwarden.compare.ownership import add_element_owner, describe_owners, has_secret_declaration
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.undeclared import UndeclaredFinder
@@ -28,6 +29,7 @@ def find_differences(
     baseline: Properties,
     live: Properties,
     context: ComparisonContext,
+    decisions: list[Decision] | None = None,
     *,
     include_foreign: bool = False,
 ) -> list[Difference]:
@@ -39,7 +41,7 @@ def find_differences(
         The modified and undeclared values, with unique paths. A list stays whole if its elements have no
         keys, or if a masked key makes it unclear which element differs.
     """
-    result = compare(record, baseline, live, context)
+    result = compare(record, baseline, live, context, decisions)
     if result == ComparisonResult() and not result.within_stack:
         return []
     differ = ResourceDiffer.from_record(record, baseline, context)

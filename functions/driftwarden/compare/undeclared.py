@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.compare import name_rules
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.explain import Verdict, record_decision, trace_elements
 from driftwarden.compare.rules import WILDCARD, PropertyContext
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.unreturned import is_deeply_empty
@@ -18,6 +19,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
+
+_UNSET_RULE: Final = "The value is undeclared, and is what AWS returns when none is given."
 
 
 def find_undeclared(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
@@ -49,6 +52,12 @@ class UndeclaredFinder:
 
     def find_at(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> Iterator[Difference]:
         """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
+        if (
+            is_deeply_empty(aws)
+            or aws in prop.declaration.unconfigured_values
+            or prop.is_default(aws, parent)
+        ):
+            record_decision(prop.path, aws, Verdict.DEFAULT, _UNSET_RULE, "compare/undeclared.py")
         if is_deeply_empty(aws) or self.differ.is_aws_managed(prop, ABSENT):
             return
         default = prop.get_default(parent, self.live) if prop.has_reliable_default else ABSENT
@@ -59,7 +68,7 @@ class UndeclaredFinder:
         elif prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES):
             added = self.has_changed_option(prop, list_or_empty(aws))
         else:
-            added = not self.differ.matches_template(prop, default, aws)
+            added = not self.differ.is_default(prop, default, aws)
         if added:
             yield from self.differ.template_differ.diff_undeclared(prop, ABSENT, aws)
         elif isinstance(aws, Mapping) and default is not UNKNOWN:
@@ -132,23 +141,30 @@ class UndeclaredFinder:
     def _has_additions(self, prop: PropertyContext, state: list[Any], aws: list[Any]) -> bool:
         """Check for user-added fields in declared elements, and for extra elements that are not drift."""
         extra = []
+        has_additions = trace_elements(lambda *pair: any(self.find_inside(*pair)), prop.path, [], aws)
         for element in aws:
             matching = [item for item in state if self.differ.matches_template(prop.element, item, element)]
             if not matching:
                 extra.append(element)
-            elif all(any(self.find_inside(prop.element, item, element)) for item in matching):
+            elif all(has_additions(prop.element, item, element) for item in matching):
                 return True
         tolerates_extra = prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
         if not (extra and tolerates_extra and self.differ.matches_template(prop, state, aws)):
             return False
         if prop.pattern in prop.rules.never_defaulted:
             return bool(self.differ.template_differ.diff_undeclared(prop, ABSENT, extra))
-        return self.has_changed_option(prop, extra)
+        return self.has_changed_option(prop, extra, aws)
 
-    def has_changed_option(self, prop: PropertyContext, elements: list[Any]) -> bool:
-        """Return whether an element differs from the initial element that has the same first field."""
+    def has_changed_option(
+        self, prop: PropertyContext, elements: list[Any], live: list[Any] | None = None
+    ) -> bool:
+        """Return whether an element differs from the initial element that has the same first field.
+
+        `live` is the whole list, if `elements` are only a part of it.
+        """
+        is_default = trace_elements(self.differ.is_default, prop.path, [], live or elements)
         return any(
-            not self.differ.matches_template(prop.element, initial, element)
+            not is_default(prop.element, initial, element)
             for initial in list_or_empty(prop.get_default(resource=self.live))
             for element in filter(MatchByField(*next(iter(initial.items()))), elements)
         )

@@ -22,7 +22,7 @@ from driftwarden.compare.canonical.policy import (
 from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.explain import trace_rule
+from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.kms import is_same_key
 from driftwarden.compare.principals import get_principal_aliases
 from driftwarden.compare.rules import PropertyContext
@@ -84,6 +84,7 @@ def has_enabled_false(block: Mapping[str, Any]) -> bool:
     )
 
 
+@trace_rule("The setting is off, as when a service starts to return a new feature.", Verdict.DEFAULT)
 def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
     """Return whether the value is a false flag, a disabled object or enum, or the IPv4 default.
 
@@ -122,7 +123,7 @@ def is_canonically_equal(state: Any, aws: Any) -> bool:
     return bool(state == aws)
 
 
-@trace_rule("AWS returns asterisks in place of this credential.")
+@trace_rule("AWS returns asterisks in place of this credential.", Verdict.NOT_CHECKED)
 def _is_masked(prop: PropertyContext, aws: str) -> bool:
     return (
         not prop.opaque
@@ -131,7 +132,12 @@ def _is_masked(prop: PropertyContext, aws: str) -> bool:
     )
 
 
-@trace_rule("The template declares the default, which AWS returns as an unset value.")
+@trace_rule("Both texts are equal, except for non-ASCII characters that became question marks.")
+def _has_lost_non_ascii(_: PropertyContext, state: str, aws: str) -> bool:
+    return text.has_lost_non_ascii(state, aws)
+
+
+@trace_rule("The template declares the default, which AWS returns as an unset value.", Verdict.DEFAULT)
 def _is_omitted_default(prop: PropertyContext, state: Any, aws: Any) -> bool:
     is_placeholder = aws in ("", []) and aws in prop.declaration.unconfigured_values
     return is_placeholder and prop.is_default(state)
@@ -181,6 +187,7 @@ class ValueComparator:
         """Regular expression for the `region:account` part of an ARN."""
         return f"{re.escape(self.context.region)}:{self.context.account_id or r'[0-9]+'}"
 
+    @trace_rule("A number, boolean or timestamp equals its string form.")
     def is_equivalent(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """Return whether two scalars or tag sets are equivalent. Does not recurse into other containers."""
         if isinstance(state, SecretText):
@@ -271,7 +278,7 @@ class ValueComparator:
     def _are_equivalent_strings(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         if not (isinstance(state, str) and isinstance(aws, str)):
             return False
-        if not self.observed and (_is_masked(prop, aws) or text.has_lost_non_ascii(state, aws)):
+        if not self.observed and (_is_masked(prop, aws) or _has_lost_non_ascii(prop, state, aws)):
             return True
         if prop.free:
             return False

@@ -129,25 +129,6 @@ class AdditionScan:
             reason=" ".join(filter(None, (resource.reason, *reasons))),
         )
 
-    def explain(self) -> Iterator[tuple[Path, bool, str]]:
-        """Yield (path, is expected, reason) for each child that this stack does not declare."""
-        yield from ((d.path, True, f"Declared by {d.suppression.by}.") for d in self.foreign if d.suppression)
-        for change in (
-            item.difference for item in self.additions.values() if not item.difference.suppression
-        ):
-            scope = (
-                "This stack does not declare it, and others could not be checked."
-                if change.ownership_unverified
-                else "No stack declares it."
-            )
-            if change.owner_stack:
-                scope = f"Stack {change.owner_stack} declares it with another value."
-            yield (
-                change.path,
-                False,
-                scope if change.expected is ABSENT else "It changed after it was accepted.",
-            )
-
     def read_definition(self, collection: ChildCollection, path: Path) -> Any:
         """Return the definition of the child at `path`, whoever declares it, or ABSENT. Raises ReadError."""
         child = dict(self._assign_paths(collection, self.read.list_children(collection))).get(path)

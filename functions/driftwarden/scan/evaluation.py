@@ -79,7 +79,7 @@ class StackEvaluator:
         ]
         for name, item in found:
             if item.conflicting_stacks:
-                yield f"{name}:{format_path(item.printed_path)}: {_describe_ownership(item)}"
+                yield f"{name}:{format_path(item.printed_path)}: {describe_ownership(item)}"
         if names := sorted({name for name, item in found if item.ownership_unverified}):
             cause = self._scanner.state.other_stacks.describe_failure()
             cause = cause or "A declaration contains a secret or an unknown value."
@@ -98,7 +98,7 @@ class StackEvaluator:
         severity = self._classifier.classify(
             difference, record.resource_type, baseline.values if baseline else {}
         )
-        if note := _describe_ownership(difference):
+        if note := describe_ownership(difference):
             severity = replace(severity, reason=f"{severity.reason}; {note}")
         difference = self._rules.apply(result, difference, severity)
         is_selected = not difference.path or self._only.covers(record.logical_id, difference.printed_path)
@@ -119,7 +119,8 @@ def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
         yield replace(difference, printed_path=path)
 
 
-def _describe_ownership(difference: Difference) -> str:
+def describe_ownership(difference: Difference) -> str:
+    """Return how other stacks are involved in a difference, or ""."""
     if difference.conflicting_stacks:
         return f"conflict with stack {difference.conflicting_stacks}, which declares the live value"
     if difference.owner_stack:

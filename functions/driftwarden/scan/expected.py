@@ -17,7 +17,7 @@ from driftwarden.compare.elements import (
     index_elements,
     replace_element,
 )
-from driftwarden.compare.explain import RuleTrace
+from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.compare.siblings.attachments import find_captured_attachments
 from driftwarden.compare.split import find_differences
@@ -52,12 +52,18 @@ class ExpectedState:
     unchanged: Mapping[Path, Kind] = field(default_factory=dict, repr=False)
     acceptances: tuple[Acceptance, ...] = ()
 
-    def compare(self, live: Properties, context: ComparisonContext) -> list[Difference]:
-        """Return the differences from the live properties, with their kinds and sources."""
+    def compare(
+        self, live: Properties, context: ComparisonContext, decisions: list[Decision] | None = None
+    ) -> list[Difference]:
+        """Return the differences from the live properties, and replace the content of `decisions`."""
+        if decisions is not None:
+            rule = "The live value equals the template; only the value that cdkd captured differs."
+            paths = self.record.template_paths
+            decisions[:] = (Decision(path, Verdict.EXPLAINED, rule, covers=False) for path in paths)
         return [
             replace(item, kind=self.unchanged.get(item.path, item.kind), source=self._get_source(item))
             for item in find_differences(
-                self.record, self.baseline.values, live, context, include_foreign=True
+                self.record, self.baseline.values, live, context, decisions, include_foreign=True
             )
         ]
 
@@ -194,43 +200,3 @@ def build_accepted_difference(acceptance: Acceptance, record: ResourceState) -> 
         ),
         revertible=False,
     )
-
-
-def explain_expectation(
-    record: ResourceState, differences: Sequence[Difference], traces: Iterable[RuleTrace]
-) -> list[RuleTrace]:
-    """Add `--why` explanations for the paths whose expected value is not the one that cdkd captured.
-
-    Args:
-        record: The `record` of an `ExpectedState`.
-        differences: The resource's reported changes, including template mismatches.
-        traces: Explanations from the comparison.
-
-    Returns:
-        The traces, with one for each accepted value and each value taken from the template.
-    """
-    differing = [change.path for change in differences if not change.is_expected]
-    rules = {
-        path: "The live value differs from both the template and the value that cdkd captured."
-        if overlaps(path, differing)
-        else "The live value equals the template; only the value that cdkd captured differs."
-        for path in record.template_paths
-    }
-    rules |= {
-        (
-            change.parent or change
-        ).path: "Template mismatch: the live value equals cdkd's capture, but not the template."
-        for change in differences
-        if change.kind is Kind.TEMPLATE_MISMATCH
-    }
-    kept = [trace for trace in traces if trace.path not in rules]
-    rules |= {
-        item.path: f"The expected value was accepted by {item.accepted_by} at {item.accepted_at}."
-        for item in record.acceptances
-    }
-    return kept + [
-        RuleTrace(
-            path=path, accepted=not overlaps(path, differing), rule=rule, source_file="scan/expected.py"
-        )
-        for path, rule in rules.items()
-    ]

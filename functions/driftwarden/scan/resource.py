@@ -11,6 +11,7 @@ from driftwarden.aws.denials import (
     format_key_advice,
 )
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.explain import Decision
 from driftwarden.compare.unreturned import find_unreturned
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.code_check import CodeCheck
@@ -70,6 +71,7 @@ class ResourceScanResult:
         used_prefetch: Whether the result relies on prefetched or inferred responses.
         code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
         code_check: Set once the code was compared with the template (see `scan/code.py`).
+        decisions: Why the other values are not differences, if the scanner `records_decisions`.
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
         without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
     """
@@ -86,6 +88,7 @@ class ResourceScanResult:
     used_prefetch: bool = False
     code_hash: str | None = None
     code_check: CodeCheck | None = None
+    decisions: tuple[Decision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""
     without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
 
@@ -115,7 +118,7 @@ class ResourceScanResult:
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    See `ScanSettings` for `policy` and `removes_additions`.
+    See `ScanSettings` for `policy`, `removes_additions` and `records_decisions`.
     """
 
     state: StackState
@@ -124,6 +127,7 @@ class ResourceScanner:
     context: ComparisonContext
     policy: DriftPolicy
     removes_additions: bool = False
+    records_decisions: bool = False
     account_listings: AccountListings = field(default_factory=AccountListings)
 
     def detect_drift(
@@ -242,11 +246,12 @@ class ResourceScanner:
             resolve=lambda variant: resolve_baseline(variant, self.state, self.resolver),
             strict=self.policy.strict,
         ).build(record, resolved)
-        resolved, differences = expected.baseline, expected.compare(live, self.context)
+        decisions: list[Decision] | None = [] if self.records_decisions else None
+        resolved, differences = expected.baseline, expected.compare(live, self.context, decisions)
         modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
         filled = fill_unmodeled_fields(read_context, resolved.values, live, modified)
         if filled is not live:
-            live, differences = filled, expected.compare(filled, self.context)
+            live, differences = filled, expected.compare(filled, self.context, decisions)
         differences = rate_rotated_copies(
             differences, expected, live, state=self.state, resolver=self.resolver, context=self.context
         )
@@ -277,6 +282,7 @@ class ResourceScanner:
             resolved_baseline=resolved,
             live=live,
             read_context=read_context,
+            decisions=tuple(decisions or ()),
             code_hash=read_context.get("main.CodeSha256", ""),
         )
 

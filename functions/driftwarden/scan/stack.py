@@ -39,6 +39,7 @@ class ScanSettings:
         undeclared: How to treat values added outside the template.
         strict: Whether template mismatches count as drift.
         removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
+        records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
         compare_snapshot: Adds changes since the previous snapshot.
         ignore: Rules that suppress changes or override their severity.
     """
@@ -46,6 +47,7 @@ class ScanSettings:
     undeclared: UndeclaredMode = "report"
     strict: bool = False
     removes_additions: bool = False
+    records_decisions: bool = False
     compare_snapshot: SnapshotComparer | None = None
     ignore: tuple[FileRule, ...] = ()
     only: ResourceSelector = field(default_factory=ResourceSelector)
@@ -146,8 +148,8 @@ def scan_with_details(
 
 def scan_single_resource(
     state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
-) -> StackReport:
-    """Return a redacted report on one resource, classified as in a full scan.
+) -> StackScanDetails:
+    """Scan one resource as a full scan does, and record the decision about each value.
 
     Args:
         state: The resource's stack.
@@ -156,9 +158,9 @@ def scan_single_resource(
         settings: Scan settings. Their resource selection is replaced.
         redactor: Collects the secrets that the scan resolves.
     """
-    settings = replace(settings, only=ResourceSelector(paths={record.logical_id: ()}))
-    (report,) = scan_stacks([state], clients, settings=settings, redactor=redactor)
-    return replace(report, warnings=())
+    settings = replace(settings, only=ResourceSelector(paths={record.logical_id: ()}), records_decisions=True)
+    (details,) = scan_with_details([state], clients, settings=settings, redactor=redactor)
+    return replace(details, report=replace(details.report, warnings=()))
 
 
 def _finish_scan(
@@ -236,7 +238,7 @@ def create_resource_scanner(
         clients: Clients for the stack's account.
         resolver: Resolves dynamic references in the baseline.
         rate_limiter: Shared with other scans in the same account.
-        settings: Only `undeclared`, `strict` and `removes_additions` are used.
+        settings: The snapshot, rules and selection are not used.
         scheduler: Runs concurrent reads. Defaults to a new one.
     """
     region = state.ref.region
@@ -256,6 +258,7 @@ def create_resource_scanner(
         ),
         policy=settings.policy,
         removes_additions=settings.removes_additions,
+        records_decisions=settings.records_decisions,
     )
 
 

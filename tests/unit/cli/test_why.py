@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import json
 
+import boto3
+import pytest
+
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+
+SECRET = "tr0ub4dor-and-3-Xq7"
 
 
 def test_explains_each_path(run: CliRunner) -> None:
@@ -14,7 +19,7 @@ def test_explains_each_path(run: CliRunner) -> None:
     assert result.status == 0
     lines = result.out.splitlines()
     assert any(line.startswith("VisibilityTimeout: drift. No rule") for line in lines)
-    assert "DelaySeconds: the same. A number, boolean or timestamp equals its string form." in result.out
+    assert "DelaySeconds: explained. A number, boolean or timestamp equals its string form." in result.out
     assert "[resources/services/sqs.py]" in result.out
     assert "77" not in result.out
 
@@ -33,3 +38,16 @@ def test_unknown_resource_is_error(run: CliRunner) -> None:
     result = run("drift", "Shop", "--why", "Quue")
     assert result.status == 1
     assert "records no resource Quue" in result.err
+
+
+@pytest.mark.parametrize("command", [("drift", "Shop", "--why", "Queue"), ("explain", "Shop", "Queue")])
+def test_unchecked_paths_are_named_without_secrets(run: CliRunner, command: tuple[str, ...]) -> None:
+    boto3.client("secretsmanager").create_secret(Name="key", SecretString=SECRET)
+    create_queue("failed")
+    policy = {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:123456789012:failed", "maxReceiveCount": 3}
+    url = create_queue("orders", RedrivePolicy=json.dumps(policy | {SECRET: SECRET}))
+    state = build_queue_state(url, RedrivePolicy=policy, KmsMasterKeyId="{{resolve:secretsmanager:key}}")
+    put_state("Shop", {"Queue": state})
+    output = run(*command).output
+    assert "RedrivePolicy.***" in output
+    assert SECRET not in output

@@ -1,4 +1,4 @@
-"""`--why` explains each difference with the deciding rule and its source file."""
+"""`--why` reports the decision about each value, with the deciding rule and its source file."""
 
 from __future__ import annotations
 
@@ -33,16 +33,15 @@ def get_traces(
 @pytest.mark.parametrize(
     ("kind", "name", "state", "aws", "expected_text", "declared"),
     [
-        ("SQS::Queue", "DelaySeconds", "5", 5, "its string form", "compare/values.py"),
+        ("SQS::Queue", "Other", "5", 5, "its string form", "compare/values.py"),
         ("SQS::Queue", "RedrivePolicy", {"a": 1}, '{"a":1}', "JSON document", "resources/services/sqs.py"),
         ("SQS::Queue", "Tags", [{"Key": "a", "Value": ""}], [{"Key": "a"}], "tags", "compare/values.py"),
-        ("SQS::Queue", "DelaySeconds", 0, None, "unset property", "resources/services/sqs.py"),
+        ("SQS::Queue", "DelaySeconds", 0, None, "is the default", "resources/services/sqs.py"),
         ("ECS::Service", "Cluster", "c", "arn:aws:ecs:eu-west-1:111122223333:cluster/c", "ARN", "schema"),
         ("ECS::Service", "PlatformVersion", "LATEST", "1.4.0", "LATEST", "resources/services/ecs/service.py"),
         ("ECS::TaskDefinition", "Memory", "1 GB", "1024", "with or without a unit", "ecs/task_definition.py"),
         ("EC2::SecurityGroup", "SecurityGroupIngress", [{"IpProtocol": "6"}], [{"IpProtocol": "tcp"}],
          "an unordered list", "resources/services/ec2/security_group.py"),
-        ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "n", None, "may omit", "schema"),
     ],
 )  # fmt: skip
 def test_accepted_difference_names_rule_and_file(
@@ -73,10 +72,76 @@ def test_declaration_cites_its_evidence() -> None:
     assert "evidence" not in schema_trace
 
 
-def test_aws_default_is_explained_as_undeclared() -> None:
-    trace = get_traces("AWS::SQS::Queue", {}, {"VisibilityTimeout": 30})["VisibilityTimeout"]
-    assert trace["accepted"]
-    assert trace["rule"].startswith("The value is undeclared")
+def get_decisions(kind: str, properties: dict[str, Any], aws: dict[str, Any], **extra: Any) -> dict[str, str]:
+    traces = get_traces(f"AWS::{kind}", properties, aws, **extra)
+    assert all(t["accepted"] == (t["decision"] in ("equal", "default", "explained")) for t in traces.values())
+    return {path: trace["decision"] for path, trace in traces.items()}
+
+
+def test_equal_default_and_unchecked_values_are_told_apart() -> None:
+    live = {"DelaySeconds": 5, "VisibilityTimeout": 30, "Unheard": 7}
+    assert get_decisions("SQS::Queue", {"DelaySeconds": 5}, live) == {
+        "DelaySeconds": "equal",
+        "VisibilityTimeout": "default",
+        "Unheard": "not checked",
+    }
+
+
+def test_undeclared_field_is_unchecked_although_another_element_declares_it() -> None:
+    tidy, expire = (
+        {"Id": "tidy", "Status": "Enabled"},
+        {"Id": "old", "Status": "Enabled", "ExpirationInDays": 9},
+    )
+    decisions = get_decisions(
+        "S3::Bucket",
+        {"LifecycleConfiguration": {"Rules": [tidy, expire]}},
+        {"LifecycleConfiguration": {"Rules": [expire, tidy | {"ExpirationInDays": 1}]}},
+    )
+    assert decisions == {
+        "LifecycleConfiguration.Rules[0]": "equal",
+        "LifecycleConfiguration.Rules[1].ExpirationInDays": "not checked",
+        "LifecycleConfiguration.Rules[1].Id": "equal",
+        "LifecycleConfiguration.Rules[1].Status": "equal",
+    }
+
+
+def test_undeclared_field_of_a_json_string_is_unchecked() -> None:
+    live = {"RedrivePolicy": '{"maxReceiveCount": 1, "other": 2}'}
+    assert get_decisions("SQS::Queue", {"RedrivePolicy": {"maxReceiveCount": 1}}, live) == {
+        "RedrivePolicy.maxReceiveCount": "equal",
+        "RedrivePolicy.other": "not checked",
+    }
+
+
+def test_rules_of_a_failed_list_match_are_not_reported() -> None:
+    declared, live = (
+        [{"Id": "a", "ExpirationInDays": n, "Status": s}] for n, s in (("1", "Enabled"), (1, "Disabled"))
+    )
+    decisions = get_decisions(
+        "S3::Bucket",
+        {"LifecycleConfiguration": {"Rules": declared}},
+        {"LifecycleConfiguration": {"Rules": live}},
+    )
+    assert decisions == {"LifecycleConfiguration.Rules": "drift"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "state", "aws"),
+    [
+        ("SSM::Parameter", "Value", "{{resolve:ssm:name}}", "edited"),
+        (
+            "SQS::Queue",
+            "Tags",
+            [{"Key": "a", "Value": "{{resolve:ssm:name}}"}],
+            [{"Key": "a", "Value": "edited"}],
+        ),
+        ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "omitted", None),
+    ],
+)
+def test_value_that_cannot_be_compared_is_unchecked(kind: str, name: str, state: object, aws: object) -> None:
+    decisions = get_decisions(kind, {name: state}, {} if aws is None else {name: aws})
+    assert "not checked" in decisions.values()
+    assert decisions.get(name, "not checked") == "not checked"
 
 
 def test_user_added_value_is_explained_as_undeclared() -> None:
@@ -97,10 +162,6 @@ def test_sibling_element_is_attributed_to_sibling() -> None:
         siblings={"Rule": sibling},
     )
     assert "Other resources of the stack" in traces["SecurityGroupIngress"]["rule"]
-
-
-def test_equal_values_need_no_rule() -> None:
-    assert get_traces("AWS::SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5}) == {}
 
 
 def test_explanations_contain_no_values() -> None:

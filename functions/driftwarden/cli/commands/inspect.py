@@ -10,11 +10,7 @@ from driftwarden.cli.commands.session import (
     list_logical_ids,
     resolve_stack_refs,
 )
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.explain import RuleTrace, explain_differences, record_rule_matches
-from driftwarden.compare.ownership import explain_ownership
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -46,11 +42,14 @@ from driftwarden.remediation.write_permissions import (
 )
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.scan.expected import explain_expectation
+from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings, create_resource_scanner, rescan_resource
+from driftwarden.scan.stack import (
+    ScanSettings,
+    scan_single_resource,
+)
 from driftwarden.secrets import (
     LiveResolver,
     get_required_reads,
@@ -93,10 +92,10 @@ def print_live_properties(
             raise ReadError(f"{logical_id} of {stack} could not be read: {reason}")
 
 
-def print_rule_traces(
+def print_decisions(
     session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None, settings: ScanSettings
 ) -> int:
-    """Print the verdict, rule and rule source for each differing path of a resource, without values.
+    """Print the verdict, rule and rule source for each path of a resource, without values.
 
     Returns:
         Exit code 0, even if the resource has drifted.
@@ -106,37 +105,18 @@ def print_rule_traces(
     """
     state = _find_recording_stack(session, load_single_stack(session, stack, stack_region), logical_id)
     record = get_readable_resource(state, logical_id)
-    resolver = LiveResolver(session.clients, session.redactor)
-    resolver.register_stack_secrets(state)
-    scanner = create_resource_scanner(state, session.clients, resolver, RateLimiter(), settings)
-    with record_rule_matches() as applied_rules:
-        result = rescan_resource(scanner, record, settings)
-        if result.resolved_baseline is None or result.live is None:
-            raise ReadError(
-                f"{logical_id} of {stack} was not compared: "
-                f"{result.resource.reason or result.resource.outcome}"
-            )
-        changes = tuple(item for item in result.differences if not item.is_expected)
-        traces = [
-            *explain_differences(
-                record.resource_type, result.resolved_baseline.values, result.live, changes, applied_rules
-            )
-        ]
-    differ = ResourceDiffer.from_record(record, result.resolved_baseline.values, scanner.context)
-    traces = list(explain_ownership(differ, result.live, traces))
-    traces += (
-        RuleTrace(path=path, accepted=expected, rule=reason, source_file="scan/additions.py")
-        for path, expected, reason in (result.children.explain() if result.children else ())
+    details = scan_single_resource(
+        state, record, session.clients, settings=settings, redactor=session.redactor
     )
-    traces = explain_expectation(result.record, result.differences, traces)
-    rows = [(trace, format_path(session.redactor.redact_path(trace.path))) for trace in traces]
+    (result,), (resource,) = details.results, details.report.resources
+    if result.live is None:
+        raise ReadError(f"{logical_id} of {stack} was not compared: {resource.reason or resource.outcome}")
     if session.out.json:
-        session.out.print_json([trace.to_json(path) for trace, path in rows])
+        session.out.print_json([row.to_json() for row in explain_result(result)])
         return 0
-    for trace, path in rows:
-        verdict = "the same" if trace.accepted else "drift"
-        origin = f"{trace.source_file}: {trace.evidence}" if trace.evidence else trace.source_file
-        session.out.print_line(f"{path}: {verdict}. {trace.rule} [{origin}]")
+    for row in explain_result(result):
+        origin = ": ".join(filter(None, (row.source, row.evidence)))
+        session.out.print_line(f"{row.path}: {row.verdict}. {row.rule}{origin and f' [{origin}]'}")
     return 0
 
 

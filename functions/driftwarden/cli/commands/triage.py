@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
 from driftwarden.cli.commands.inspect import get_readable_resource, load_single_stack, select_single_stack
 from driftwarden.cli.commands.session import CommandSession
+from driftwarden.compare.explain import Verdict
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import Outcome, StackId, StackRef
@@ -20,6 +22,7 @@ from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.text import format_report
 from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
+from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import ScanSettings, scan_single_resource
 from driftwarden.secrets.physical_ids import mask_physical_id
@@ -68,9 +71,10 @@ def explain_resource(
     """
     state = load_single_stack(session, stack, stack_region)
     record = get_readable_resource(state, logical_id)
-    report = scan_single_resource(
+    details = scan_single_resource(
         state, record, session.clients, settings=settings, redactor=session.redactor
     )
+    report, decisions = details.report, explain_result(details.results[0])
     stack_history = _load_history(session, state.ref, reports_bucket) if reports_bucket else None
     findings = sort_findings(report.findings)
     lookup = None
@@ -87,6 +91,11 @@ def explain_resource(
     steps = _suggest_next_steps(report, StackCommands(state.ref, options), stack_history, attributed=who)
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     session.out.print_lines(_format_explanation(report, physical_id, stack_history, lookup))
+    if unchecked := [
+        re.sub(r"\[\d+\]", "[*]", row.path) for row in decisions if row.verdict is Verdict.NOT_CHECKED
+    ]:
+        paths = f"    {', '.join(dict.fromkeys(unchecked))} (`drift --why` gives the reasons)"
+        session.out.print_lines([StyledLine("  NOT CHECKED"), StyledLine(paths, "dim")])
     session.out.print_lines([StyledLine("  NEXT STEP"), *(StyledLine(f"    - {step}") for step in steps)])
     session.out.print_lines(_format_rules(state.ref.name, [finding for finding in findings if finding.path]))
     return 0
