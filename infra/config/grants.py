@@ -24,7 +24,7 @@ class ReadGrants(BaseModel):
     secret_kms_key_arns: list[KeyArn] = []
     """Customer managed KMS keys that encrypt `secrets`, Lambda environments or other configuration."""
     asset_buckets: list[BucketName] = []
-    """Buckets with function code, other than the default ones of the CDK, cdkd and SAM."""
+    """Buckets with function code or definitions, other than the default ones of the CDK, cdkd and SAM."""
     extra_read_actions: list[ReadAction] = []
     """Additional IAM actions for reading resources. The report of a denied read gives the line to add."""
 

@@ -168,8 +168,9 @@ def test_revert_roles_cannot_reconfigure_the_state_bucket(assembly: Path, role: 
 
 
 @pytest.mark.parametrize("role", READERS)
-def test_default_roles_read_code_assets(assembly: Path, role: str) -> None:
-    keys = (f"{tool}-assets-{ACCOUNT}-{REGION}/1.zip" for tool in ("cdk-hnb659fds", "cdkd"))
+def test_default_roles_read_code_and_definition_assets(assembly: Path, role: str) -> None:
+    buckets = (f"{tool}-assets-{ACCOUNT}-{REGION}" for tool in ("cdk-hnb659fds", "cdkd"))
+    keys = (f"{bucket}/1.{suffix}" for bucket in buckets for suffix in ("zip", "yaml", "graphql"))
     assert (
         SimulatedRole(assembly, role).list_denied(Request("s3:GetObject", arn(f"s3:{key}")) for key in keys)
         == []

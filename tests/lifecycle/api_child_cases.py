@@ -38,7 +38,8 @@ def rest_stage(client: Client) -> Steps:
     method = {"restApiId": api, "resourceId": root, "httpMethod": "GET"}
     client("apigateway").put_method(**method, authorizationType="NONE")
     client("apigateway").put_integration(**method, type="MOCK")
-    yield "ApiGateway::RestApi", api, {"Body": {"paths": {"/": {"get": {}}}}}
+    operation = {"x-amazon-apigateway-integration": {"type": "mock"}}
+    yield "ApiGateway::RestApi", api, {"Body": {"paths": {"/": {"get": operation}}}}
     client("apigateway").create_deployment(restApiId=api, stageName="test")
     yield "ApiGateway::Stage", "test", {"RestApiId": api, "StageName": "test"}
 

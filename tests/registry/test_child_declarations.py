@@ -87,7 +87,11 @@ _LOG_DELIVERY = {
     "Principal": {"Service": "delivery.logs.amazonaws.com"},
     "Condition": {"StringEquals": {"aws:SourceAccount": ACCOUNT}},
 }
-_BODY = {"basePath": "/v1", "paths": {"/pets/{id}": {"get": {}}}, "securityDefinitions": {"jwt": {}}}
+_DEFINED = {
+    "DefinedMethods": ["GET:/v1/pets/{id}"],
+    "DefinedRoutes": ["GET:/pets/{id}"],
+    "DefinedAuthorizers": ["jwt"],
+}
 
 
 @pytest.mark.parametrize(
@@ -142,7 +146,7 @@ _BODY = {"basePath": "/v1", "paths": {"/pets/{id}": {"get": {}}}, "securityDefin
         ("ApiGateway::RestApi Resources", {"path": "/v1/pets"}, {"path": "/admin"}),
         (
             "ApiGateway::RestApi Methods",
-            {"path": "/pets/{id}", "httpMethod": "GET"},
+            {"path": "/v1/pets/{id}", "httpMethod": "GET"},
             {"httpMethod": "DELETE"},
         ),
         ("ApiGateway::RestApi Authorizers", {"name": "jwt"}, {"name": "other"}),
@@ -161,7 +165,10 @@ def test_what_aws_creates_is_implicit_and_a_lookalike_is_not(
     parent = find_parent_type(f"AWS::{type_name}")
     assert parent
     (is_implicit,) = (item.is_implicit for item in parent.children if item.name == name and item.is_implicit)
-    read: Any = SimpleNamespace(id="parent", account=ACCOUNT, region="us-east-1", properties={"Body": _BODY})
+    record = SimpleNamespace(properties=_DEFINED)
+    read: Any = SimpleNamespace(
+        id="parent", account=ACCOUNT, region="us-east-1", record=record, properties={}
+    )
     assert is_implicit(child, read)
     assert not is_implicit(child | edit, read)
 

@@ -18,6 +18,7 @@ from driftwarden.reports.formats.cdkd import serialize_change
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
 from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.expansion import expand_record
 from driftwarden.scan.expected import ExpectedStateBuilder
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets import (
@@ -96,15 +97,16 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
     if record.resource_type in RUNTIME_STATE_TYPES and find_service_reader(record.resource_type) is None:
         return {"outcome": "unsupported", "changes": []}
     state = _build_state(case, record)
-    resolver = OfflineResolver()
-    baseline = resolve_baseline(record, state, resolver)
-    register_live_secrets(live, record, baseline)
     context = ComparisonContext(
         region=state.ref.region,
         account_id=case.get("accountId"),
         stack=state.ref.name,
         siblings=state.records,
     )
+    record, _ = expand_record(record, context, None)
+    resolver = OfflineResolver()
+    baseline = resolve_baseline(record, state, resolver)
+    register_live_secrets(live, record, baseline)
     expected = ExpectedStateBuilder(
         live=live,
         context=context,

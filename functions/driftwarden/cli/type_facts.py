@@ -128,6 +128,8 @@ def _list_unread_properties(spec: ResourceType) -> Iterator[tuple[str, str]]:
         hidden = {path[0] for path in (*schema.read_only, *schema.write_only) if len(path) == 1}
         uncovered = schema.root.properties.keys() - hidden - spec.readable_properties.keys() - reasons.keys()
         reasons |= dict.fromkeys(uncovered, "not supported yet")
+    for item in spec.expansions:
+        reasons |= dict.fromkeys(item.inputs, f"compared as {', '.join((*item.children, *item.targets))}")
     yield from sorted(reasons.items())
 
 

@@ -68,7 +68,9 @@ def _compare_within_stack(
         if record.observed is not None and key not in record.properties and is_empty(state):
             undeclared.extend(differ.diff_undeclared(differ.root.get_child(key), state, aws))
         else:
-            changes.extend(differ.diff_property(key, state, aws))
+            for item in differ.diff_property(key, state, aws):
+                is_extra = item.expected is ABSENT and key in differ.root.rules.defined_children
+                (undeclared if is_extra else changes).append(item)
     if record.observed is not None:
         accepted = {acceptance.path[0] for acceptance in record.acceptances if acceptance.value is ABSENT}
         removed = differ.root.rules.uncaptured - accepted

@@ -13,6 +13,7 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
+from driftwarden.resources.spec.expansion import DefinedChildren
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -45,6 +46,7 @@ class TypeRules:
     element_keys: Mapping[SchemaPath, Callable[[Any], str | None]]
     autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
     controlled_by: Mapping[SchemaPath, Controller]
+    defined_children: Mapping[str, DefinedChildren]
     service_readable: frozenset[str]
     uncaptured: frozenset[str]
     transforms: Mapping[SchemaPath, tuple[str, ...]]
@@ -87,6 +89,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         if not (by_service and spec and spec.has_reader and _is_returned_by_service(spec, declarations, path))
     ]
     unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | frozenset(write_only)
+    defined = spec.defined_children if spec else {}
     return TypeRules(
         name=type_name,
         root=schema.root,
@@ -110,7 +113,9 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         detachable=_select_paths(declarations, lambda prop: prop.detachable),
         element_keys={path: prop.element_key for path, prop in declarations.items() if prop.element_key},
         autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
-        controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by},
+        controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by}
+        | {(name,): item.controlled_by for name, item in defined.items() if item.controlled_by},
+        defined_children=defined,
         service_readable=frozenset(spec.readable_properties if spec and by_service else ()),
         uncaptured=frozenset(spec.uncaptured if spec and by_service else ()),
         transforms=schema.transforms,
@@ -131,7 +136,7 @@ class PropertyContext:
         free: True within free-form maps and documents, where strings are compared exactly.
         literal: True within documents that AWS stores verbatim, where 5 differs from "5".
         closed: True within documents to which AWS adds no keys.
-        matcher: True within event patterns and filter policies, whose lists are unordered.
+        matcher: True within event patterns, filter policies and defined children, whose lists are unordered.
     """
 
     rules: TypeRules
@@ -163,6 +168,8 @@ class PropertyContext:
             shape=self.shape.get_field(name),
             free=not in_schema or (self.free and self.literal),
         )
+        if not self.path and name in self.rules.defined_children:
+            return replace(child, closed=True, matcher=True)
         user_authored = child.is_document and name_rules.DOCUMENT.search(name)
         return child.content if user_authored or child.has_substitutions else child
 

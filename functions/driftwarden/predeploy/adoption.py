@@ -6,6 +6,7 @@ import io
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from datetime import UTC, datetime
 from pathlib import Path
 from zipfile import BadZipFile, ZipFile
 
@@ -80,6 +81,7 @@ class AdoptionChecker:
             return self._has_live_code(result, new)
         if live is None or difference.kind is Kind.ADDITION:
             return False
+        new, _ = self._scanner.expand(replace(new, deployed_at=datetime.now(UTC)))
         value = get_element(new.resource_type, new.properties, path)
         is_unresolved = resolve_baseline(new, self._scanner.state, self._scanner.resolver).cause
         if has_unknown(value) or MASK in iter_strings(value) or (is_unresolved and has_masked(value)):

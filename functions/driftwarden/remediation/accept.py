@@ -326,7 +326,7 @@ def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
     name, parent = str(edit.path[0]), edit.path[:-1]
     if get_value(record.baseline, parent) is ABSENT is not get_value(record.properties, parent):
         return ABSENT  # A list of only this element would lack the declared ones.
-    cdkd_may_not_read = (
+    cdkd_may_not_read = name in get_root_context(record.resource_type).rules.defined_children or (
         record.provisioned_by != "cc-api" and record.observed is not None and name not in record.observed
     )
     is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)

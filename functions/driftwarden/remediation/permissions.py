@@ -22,7 +22,7 @@ MULTI_REGION_TYPES: Final = frozenset({"AWS::DynamoDB::GlobalTable"})
 """Types that are also read and updated in the regions of their replicas."""
 
 ASSET_READS: Final = ("s3:GetObject", "s3:GetObjectVersion")
-"""Actions for comparing function code with its asset. Grant them only on asset buckets."""
+"""Actions for comparing function code and definitions in S3. Grant them only on asset buckets."""
 
 _COMMON_ACTIONS: Final = (
     "cloudtrail:LookupEvents",
@@ -42,6 +42,12 @@ def list_default_types() -> tuple[str, ...]:
     return tuple(
         spec.name for spec in list_types() if spec.has_reader or spec.writes or find_parent_type(spec.name)
     )
+
+
+def list_s3_sources(resource_type: str) -> list[str]:
+    """Return the properties of a type that locate a definition in S3. Reading it needs `ASSET_READS`."""
+    spec = get_declaration(resource_type)
+    return [name for item in (spec.expansions if spec else ()) for name in item.s3_sources]
 
 
 def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
@@ -136,7 +142,7 @@ def build_read_session_policy(
         *list_batch_actions(types),
         *_COMMON_ACTIONS,
         *extra_actions,
-        *(ASSET_READS if "AWS::Lambda::Function" in types else ()),
+        *(ASSET_READS if "AWS::Lambda::Function" in types or any(map(list_s3_sources, types)) else ()),
         CLOUD_CONTROL_READ,
     }:
         services.setdefault(action.partition(":")[0], []).append(action)

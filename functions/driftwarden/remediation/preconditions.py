@@ -39,6 +39,11 @@ def find_blockers(
         **_find_refused(record, desired, live, context),
         **find_conflicts(record, desired, live, context),
         **_find_create_only(record, desired, live),
+        **{
+            name: (RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")
+            for name, children in get_type_rules(record.resource_type).defined_children.items()
+            if name in desired.drifted
+        },
     }
     blockers = {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
     # Refusing one property changes the model that the others are sent in.

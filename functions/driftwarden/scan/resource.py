@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 from driftwarden.aws.denials import (
@@ -36,11 +37,13 @@ from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.additions import AdditionScan
+from driftwarden.scan.expansion import expand_record
 from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference
 from driftwarden.scan.foreign_policies import check_foreign_policies
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.definitions import download_definition
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.rotation import rate_rotated_copies
@@ -118,7 +121,8 @@ class ResourceScanResult:
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    See `ScanSettings` for `policy`, `removes_additions` and `records_decisions`.
+    See `ScanSettings` for `policy`, `removes_additions` and `records_decisions`. `definitions` caches the
+    objects read from S3.
     """
 
     state: StackState
@@ -129,6 +133,19 @@ class ResourceScanner:
     removes_additions: bool = False
     records_decisions: bool = False
     account_listings: AccountListings = field(default_factory=AccountListings)
+    definitions: dict[str, str] = field(default_factory=dict, repr=False)
+
+    def expand(self, record: ResourceState) -> tuple[ResourceState, tuple[Gap, ...]]:
+        """Apply `expand_record`. cdkd records no time per resource, so that of its state is used."""
+
+        def download(location: Mapping[str, str]) -> str:
+            saved_at = self.state.origin.last_modified
+            deployed_at = record.deployed_at or (datetime.fromisoformat(saved_at) if saved_at else None)
+            if (key := repr((location, deployed_at))) not in self.definitions:
+                self.definitions[key] = download_definition(self.access, location, deployed_at)
+            return self.definitions[key]
+
+        return expand_record(record, self.context, download)
 
     def detect_drift(
         self, record: ResourceState, prefetched: PrefetchedResponses | None = None
@@ -152,7 +169,13 @@ class ResourceScanner:
             The unrated differences and the data behind them. Any exception gives `notCompared`.
         """
         try:
-            result = self._scan_children(self._scan(record, prefetched), batched=prefetched is not None)
+            expanded, gaps = self.expand(record)
+            result = self._scan(expanded, prefetched)
+            if gaps and result.live is not None:
+                result = replace(
+                    result, resource=replace(result.resource, gaps=(*result.resource.gaps, *gaps))
+                )
+            result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             summary = log_internal_error(
                 log, f"comparing {record.logical_id} ({record.resource_type}) failed", error
@@ -200,7 +223,14 @@ class ResourceScanner:
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
         children = AdditionScan(read, result.resolved_baseline, self.context)
         reported = {item.path[0] for item in result.differences if not item.suppression}
-        children.run([item for item in parent_type.children if item.unless_reported not in reported])
+        skipped = {gap.path for gap in result.resource.gaps}
+        children.run(
+            [
+                c
+                for c in parent_type.children
+                if c.unless_reported not in reported and (c.name,) not in skipped
+            ]
+        )
         duplicates = children.find_duplicates(parent_type.children)
         # cdkd reports the list, so it stays unless the additions take its place or were accepted.
         is_open = children.failures or not all(a.difference.suppression for a in children.additions.values())

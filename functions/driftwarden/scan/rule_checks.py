@@ -67,7 +67,7 @@ def _list_property_names(type_name: str) -> list[str]:
     spec, parent = get_declaration(type_name), find_parent_type(type_name)
     return [
         *get_property(type_name, ()).shape.properties,
-        *((*spec.properties, *spec.non_schema_fields) if spec else ()),
+        *((*spec.properties, *spec.non_schema_fields, *spec.defined_children) if spec else ()),
         *(collection.name for collection in (parent.children if parent else ())),
     ]
 

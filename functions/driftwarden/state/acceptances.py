@@ -20,6 +20,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, AcceptanceTarget, Path, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.state.bucket import StateBucket
 
@@ -86,7 +87,8 @@ class AcceptanceEntry(ExtensibleModel):
             return True  # A failed lookup is not a new declaration.
         declaration, collection = _compute_digests(record, self.path)
         if declaration != self.declaration_digest:
-            return False
+            # Version 0.2.0 did not know that a definition, such as an API's `Body`, determines the value.
+            return self.declaration_digest == _compute_digests(_drop_definitions(record), self.path)[0]
         if collection == self.collection_digest or record.observed is None:
             return True
         # A deploy that changes another element may write the whole list.
@@ -183,6 +185,12 @@ def _merge_entries(
     new = {item.path: replace(item, previous=originals.get(item.path, item.previous)) for item in added}
     kept = [e for e in current if not any(e.path[: depth + 1] in new for depth in range(len(e.path)))]
     return [*kept, *(AcceptanceEntry.from_acceptance(item, record) for item in new.values())]
+
+
+def _drop_definitions(record: ResourceState) -> ResourceState:
+    spec = get_declaration(record.resource_type)
+    inputs = {name for item in (spec.expansions if spec else ()) for name in item.inputs}
+    return replace(record, properties={k: v for k, v in record.properties.items() if k not in inputs})
 
 
 def _compute_digests(record: ResourceState, path: Path) -> tuple[str, str]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 from driftwarden.cli.commands.session import (
@@ -10,7 +12,7 @@ from driftwarden.cli.commands.session import (
     list_logical_ids,
     resolve_stack_refs,
 )
-from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
+from driftwarden.core.errors import ReadError, StateUnreadable, UsageError, ValueUnavailable
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -31,6 +33,7 @@ from driftwarden.remediation.permissions import (
     list_handler_read_actions,
     list_read_actions,
     list_removal_actions,
+    list_s3_sources,
     list_write_actions,
 )
 from driftwarden.remediation.write_permissions import (
@@ -41,6 +44,7 @@ from driftwarden.remediation.write_permissions import (
     uses_cloud_control,
 )
 from driftwarden.resources.skipped import should_read
+from driftwarden.resources.spec.expansion import parse_s3_location
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.read.api import read_resource
@@ -190,6 +194,13 @@ def print_permissions(
     return 0
 
 
+def _iter_definition_buckets(states: list[StackState]) -> Iterator[str]:
+    for record in (record for state in states for record in state.records.values()):
+        for name in list_s3_sources(record.resource_type):
+            with suppress(ValueUnavailable):
+                yield parse_s3_location(record.properties.get(name))["Bucket"]
+
+
 def _print_permission_notes(session: CommandSession, states: list[StackState]) -> None:
     for secret in (read for state in states for read in get_required_reads(state)):
         session.out.warn(
@@ -199,6 +210,8 @@ def _print_permission_notes(session: CommandSession, states: list[StackState]) -
     assets = (get_path(r.properties, "Code.S3Bucket") for state in states for r in state.records.values())
     for bucket in sorted({name for name in assets if isinstance(name, str)}):
         session.out.warn(f"to compare function code, allow {', '.join(ASSET_READS)} on the bucket {bucket}")
+    for bucket in sorted(set(_iter_definition_buckets(states))):
+        session.out.warn(f"to compare definitions, allow {', '.join(ASSET_READS)} on the bucket {bucket}")
     for row in (row for state in states for row in state.unreadable):
         session.out.warn(f"{row.logical_id} is skipped: {row.reason}")
     session.out.warn("optional: to identify who made a change, allow cloudtrail:LookupEvents on *")

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
+from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import classify_managed_policies, classify_policies
@@ -90,6 +91,12 @@ def classify_change(
         declared: The resource's baseline, needed for standalone security group rules.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
+    if change.path[1:] and (
+        children := get_type_rules(resource_type).defined_children.get(str(change.path[0]))
+    ):
+        if not change.path[2:] and change.live is ABSENT:
+            return classify_deletion(children.resource_type)
+        change, resource_type = replace(change, path=change.path[2:], parent=None), children.resource_type
     change = prepare_change(change, resource_type)
     severities = classify_access_change(change, resource_type, declared or {})
     if severities is None:

@@ -7,6 +7,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
@@ -124,6 +125,7 @@ STATE_MACHINE = ResourceType(
             serialize=lambda value: value["Enabled"],
         ),
     },
+    expansions=(expand_s3_object("Definition", is_document=True),),
     dependencies=(
         only_with(
             "EncryptionConfiguration.Type",

@@ -195,7 +195,10 @@ class ParentType(ResourceType):
         return ResourceType(
             name=self.name,
             service=self.service,
-            extra_read_calls=tuple(call for collection in self.children for call in collection.calls),
+            extra_read_calls=(
+                *(call for collection in self.children for call in collection.calls),
+                *(call for children in self.defined_children.values() for call in children.calls),
+            ),
             writes=tuple(write for collection in self.children for write in collection.writes),
             retryable_codes=self.retryable_codes,
         )

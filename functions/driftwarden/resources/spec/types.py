@@ -27,6 +27,7 @@ from driftwarden.resources.spec.comparison import ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.dependencies import Dependency
+from driftwarden.resources.spec.expansion import DefinedChildren, Expansion
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern
 from driftwarden.resources.spec.protocols import ResourceRead
@@ -259,7 +260,9 @@ class ResourceType:
         properties: Declarations by property name or dotted path, sorted.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
             With Cloud Control, a path is the name of a read-only property.
-        derived_from: For an undeclared property, the properties whose deployment also changes it.
+        expansions: Replace the properties that define other values indirectly with those values.
+        derived_from: For an undeclared property, the properties whose deployment also changes it. What the
+            `expansions` define is added.
         version_counters: Undeclared values that any update by CloudFormation can change, even a rollback.
         cdkd_replaces: Properties whose change makes cdkd replace the resource, although the schema does not
             mark them create-only (cdkd 0.284, `analyzer/replacement-rules.ts`).
@@ -298,6 +301,7 @@ class ResourceType:
     camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
+    expansions: tuple[Expansion, ...] = ()
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     version_counters: tuple[str, ...] = ()
     cdkd_replaces: tuple[str, ...] = ()
@@ -314,6 +318,15 @@ class ResourceType:
     console_page: str = ""
     undelete: str = ""
     restore: str = ""
+
+    def __post_init__(self) -> None:
+        derived = {name: item.inputs for item in self.expansions for name in (*item.targets, *item.children)}
+        object.__setattr__(self, "derived_from", {**derived, **self.derived_from})
+
+    @property
+    def defined_children(self) -> dict[str, DefinedChildren]:
+        """The children of all `expansions`, by the first segment of their path."""
+        return {name: children for item in self.expansions for name, children in item.children.items()}
 
     @property
     def has_reader(self) -> bool:

@@ -21,7 +21,8 @@ from driftwarden.core.model import (
     UnsupportedResource,
 )
 from driftwarden.resources.cloud_control import SERVICE
-from driftwarden.resources.registry import select_reader
+from driftwarden.resources.registry import find_parent_type, select_reader
+from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.read.cloud_control import read_with_cloud_control
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.engine import read_declared_type
@@ -92,11 +93,8 @@ def _run_reader(context: ReadContext) -> ReadResult:
             reason=f"the state records no physical id for {record.logical_id}; {RESTORE_STATE}"
         )
     try:
-        return (
-            read_with_cloud_control(context)
-            if context.spec.service == SERVICE
-            else read_declared_type(context)
-        )
+        read = read_with_cloud_control if context.spec.service == SERVICE else read_declared_type
+        return _add_defined_children(read(context), context)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
         detail = log_internal_error(
             log, f"reading {record.logical_id} ({record.resource_type}) failed", error
@@ -109,6 +107,17 @@ def _run_reader(context: ReadContext) -> ReadResult:
             operation=context.called_operations[-1] if context.called_operations else "",
             code="UnexpectedAnswer",
         )
+
+
+def _add_defined_children(result: ReadResult, context: ReadContext) -> ReadResult:
+    parent_type = find_parent_type(context.record.resource_type)
+    if not (parent_type and parent_type.expansions and isinstance(result, LiveResource)):
+        return result
+    try:
+        children = ChildReadContext(parent_type, context, result.properties).read_defined_children()
+    except ReadError as error:
+        return ReadFailure(reason=str(error), operation=error.operation, code=error.code, action=error.action)
+    return LiveResource({**result.properties, **children})
 
 
 def read_back(

@@ -92,11 +92,21 @@ class ChildReadContext(ReadContext):
         self.responses.update(live=live, name=parse_resource_name(self.id))
         self._parent_type = parent_type
         self._listings = listings
-        self._results: dict[str, Any] = {}
+        self._results = parent.child_responses
 
     def refresh(self) -> ChildReadContext:
         """Return a context for the same parent that sends every request again."""
+        self.child_responses = {}
         return ChildReadContext(self._parent_type, self, self.responses["live"])
+
+    def read_defined_children(self) -> dict[str, Properties]:
+        """Return the live state of the children that the parent's properties define. Raises ReadError."""
+        declared = self.record.properties
+        return {
+            name: children.read(self, declared[name])
+            for name, children in self._parent_type.defined_children.items()
+            if name in declared
+        }
 
     def list_children(self, collection: ChildCollection) -> list[Child]:
         """Return the live children that are not implicit. Raises ReadError if a request fails."""

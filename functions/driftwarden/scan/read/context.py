@@ -115,6 +115,7 @@ class ReadContext:
 
     Attributes:
         responses: The main call's result under `main`, and each sub-call's under its `result_key`.
+        child_responses: The results of the calls that read the resource's children, by request.
         called_operations: Every operation called so far, as `service:Operation`.
         unmodeled_paths: Expected properties that the installed botocore cannot read.
         prefetch_cache: Responses from batch calls, if any.
@@ -136,6 +137,7 @@ class ReadContext:
         self.parts = record.physical_id.split("|")
         self.properties = record.properties if resolved_properties is None else resolved_properties
         self.responses: dict[str, Any] = {}
+        self.child_responses: dict[str, Any] = {}
         self.called_operations: list[str] = []
         self.prefetch_cache: PrefetchCache | None = None
         self.unmodeled_paths: set[Path] = set()

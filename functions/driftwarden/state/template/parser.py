@@ -64,10 +64,9 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
     Raises:
         TemplateError: The template is malformed, too large or too deeply nested.
     """
-    document = _parse_text(body) if isinstance(body, str) else body
+    document = parse_document(body)
     if not isinstance(document, Mapping) or "Resources" not in document:
         raise TemplateError("The template has no Resources section.")
-    _check_size(document)
     return Template(
         resources=_get_typed_entries(document, "Resources"),
         parameters=_get_typed_entries(document, "Parameters"),
@@ -76,6 +75,13 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
         mappings=_get_section(document, "Mappings"),
         document=document,
     )
+
+
+def parse_document(body: Any) -> Any:
+    """Parse JSON or YAML text, or take a parsed value, within a template's limits. Raises TemplateError."""
+    document = _parse_text(body) if isinstance(body, str) else body
+    _check_size(document)
+    return document
 
 
 def _has_macro_call(value: Any) -> bool:

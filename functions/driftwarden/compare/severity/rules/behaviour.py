@@ -240,8 +240,8 @@ RULES: Final = (
     ),
     BuiltinRule(
         id="B-TARGET",
-        types="ApiGateway::Method ApiGatewayV2::Integration Events::ApiDestination KinesisFirehose::* "
-        "Lambda::EventInvokeConfig Logs::SubscriptionFilter",
+        types="ApiGateway::Method ApiGatewayV2::Integration ApiGatewayV2::Route Events::ApiDestination "
+        "KinesisFirehose::* Lambda::EventInvokeConfig Logs::SubscriptionFilter",
         paths="Integration.Uri IntegrationUri InvocationEndpoint **.BucketARN "
         "**.EndpointConfiguration.Url DestinationConfig.*.Destination DestinationArn",
         when=is_replaced,

@@ -10,7 +10,8 @@ from driftwarden.resources.services.apigateway.access import (
     MODEL,
     REQUEST_VALIDATOR,
 )
-from driftwarden.resources.services.apigateway.method import DEPLOYMENT, METHOD, RESOURCE
+from driftwarden.resources.services.apigateway.deployment import DEPLOYMENT
+from driftwarden.resources.services.apigateway.method import METHOD, RESOURCE
 from driftwarden.resources.services.apigateway.stage import STAGE
 from driftwarden.resources.services.apigateway.usage import API_KEY, USAGE_PLAN
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.apigateway.children import REST_API_CHILDREN
+from driftwarden.resources.services.apigateway.definition import DEFINITION
 from driftwarden.resources.services.apigateway.shared import (
     NOT_FOUND_CODES,
     REST_API,
@@ -135,11 +136,8 @@ API = ParentType(
     fallback_reader=_API_READER,
     attributes={"RootResourceId": LiveAttribute("rootResourceId", _API_READER.calls[0])},
     cdkd_replaces=("Name",),
-    derived_from={
-        "BinaryMediaTypes": ("Body", "BodyS3Location"),
-        "Description": ("Body", "BodyS3Location"),
-        "Policy": ("Body", "BodyS3Location"),
-    },
+    expansions=(DEFINITION,),
+    derived_from={"Description": DEFINITION.sources},
     properties={
         "Policy": Prop(never_defaulted=True, evidence=RECORDED),
     },

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import itemgetter
 from typing import Final
 
 from driftwarden.core.model import ResourceState, SeverityLevel
@@ -16,21 +17,32 @@ from driftwarden.resources.spec.children import (
     list_call,
     pair_fields,
 )
-from driftwarden.resources.spec.openapi import defines_authorizer, defines_path, explain_unreadable_definition
+from driftwarden.resources.spec.expansion import is_defined_in
 from driftwarden.resources.spec.types import Call, Write
 
 _API: Final = {"restApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/restapis/{id}"
-_LIST_RESOURCES = list_call("GetResources", {**_API, "limit": 500}, "items")
+LIST_RESOURCES = list_call("GetResources", {**_API, "limit": 500, "embed": ["methods"]}, "items")
+LIST_AUTHORIZERS = list_call("GetAuthorizers", _API, "items")
 _GET_METHOD = Call("GetMethod", _API)
 _LIST_USAGE_PLANS = list_call("GetUsagePlans", {"limit": 500}, "items")
 _LIST_PLAN_KEYS = list_call("GetUsagePlanKeys", {"limit": 500}, "items")
 
 
 def _list_methods(read: ChildRead) -> Iterator[Child]:
-    for resource in read.fetch(_LIST_RESOURCES):
+    for resource in read.fetch(LIST_RESOURCES):
         for method in resource.get("resourceMethods", ()):
             yield {"resourceId": resource["id"], "path": resource["path"], "httpMethod": method}
+
+
+def _identify_method(method: Child) -> str:
+    return f"{method['httpMethod']}:{method['path']}"
+
+
+def _is_implicit_resource(resource: Child, read: ChildRead) -> bool:
+    """Recognize the root, and the paths that lead to a method of the OpenAPI definition."""
+    paths = (key.partition(":")[2] for key in read.record.properties.get("DefinedMethods", ()))
+    return resource["path"] == "/" or any(f"{path}/".startswith(f"{resource['path']}/") for path in paths)
 
 
 def _list_api_keys(read: ChildRead) -> Iterator[Child]:
@@ -45,7 +57,7 @@ def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
     return any(
         other.get("parentId") == resource["id"]
         or (other["id"] == resource["id"] and other.get("resourceMethods"))
-        for other in read.fetch(_LIST_RESOURCES)
+        for other in read.fetch(LIST_RESOURCES)
     )
 
 
@@ -56,9 +68,9 @@ def _get_id_parts(record: ResourceState) -> list[str]:
 REST_API_CHILDREN = (
     ChildCollection(
         name="Methods",
-        calls=(_LIST_RESOURCES, _GET_METHOD),
+        calls=(LIST_RESOURCES, _GET_METHOD),
         list_children=_list_methods,
-        identity=lambda method: f"{method['httpMethod']}:{method['path']}",
+        identity=_identify_method,
         describe=lambda method, read: (
             read.fetch(_GET_METHOD, resourceId=method["resourceId"], httpMethod=method["httpMethod"]) or {}
         ),
@@ -71,8 +83,7 @@ REST_API_CHILDREN = (
                 values=pair_fields(AuthorizationType="authorizationType", AuthorizerId="authorizerId"),
             ),
         ),
-        is_implicit=lambda method, read: defines_path(read.properties, method["path"], method["httpMethod"]),
-        skip_reason=explain_unreadable_definition,
+        is_implicit=is_defined_in("DefinedMethods", _identify_method),
         created_by="PutMethod",
         level=SeverityLevel.HIGH,
         effect="An added method exposes another operation",
@@ -92,14 +103,11 @@ REST_API_CHILDREN = (
     ),
     ChildCollection(
         name="Resources",
-        calls=(_LIST_RESOURCES,),
+        calls=(LIST_RESOURCES,),
         identity="path",
         omit=("resourceMethods",),
         declared_by=(DeclaredBy("AWS::ApiGateway::Resource", "RestApiId", _get_id_parts, "id"),),
-        is_implicit=lambda resource, read: (
-            resource["path"] == "/" or defines_path(read.properties, resource["path"])
-        ),
-        skip_reason=explain_unreadable_definition,
+        is_implicit=_is_implicit_resource,
         created_by="CreateResource",
         level=SeverityLevel.LOW,
         effect="The API has an added path",
@@ -154,7 +162,7 @@ REST_API_CHILDREN = (
     ),
     ChildCollection(
         name="Authorizers",
-        calls=(list_call("GetAuthorizers", _API, "items"),),
+        calls=(LIST_AUTHORIZERS,),
         identity="id",
         declared_by=(
             DeclaredBy(
@@ -164,8 +172,7 @@ REST_API_CHILDREN = (
                 values=pair_fields(AuthorizerUri="authorizerUri"),
             ),
         ),
-        is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["name"]),
-        skip_reason=explain_unreadable_definition,
+        is_implicit=is_defined_in("DefinedAuthorizers", itemgetter("name")),
         created_by="CreateAuthorizer",
         level=SeverityLevel.HIGH,
         effect="An added authorizer can admit other callers",

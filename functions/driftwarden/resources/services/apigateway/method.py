@@ -44,15 +44,6 @@ RESOURCE = ResourceType(
     },
 )
 
-DEPLOYMENT = ResourceType(
-    name="AWS::ApiGateway::Deployment",
-    service="apigateway",
-    camel_case_api=True,
-    not_found_codes=NOT_FOUND_CODES,
-    calls=(Call("GetDeployment", {"restApiId": REST_API, "deploymentId": "{id}"}),),
-    properties={"Description": Prop(empty=""), "RestApiId": Prop(response_path="props.RestApiId")},
-)
-
 
 def _read_authorizer_id(context: ResourceRead) -> Any:
     """Ignore the stale authorizer id that AWS may return for a method that no longer uses one."""

@@ -34,7 +34,7 @@ def _read_method_settings(context: ResourceRead) -> Any:
 
 def _list_all_settings(key: str) -> dict[str, Any]:
     path, _, method = key.rpartition("/")
-    return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(_SETTINGS)}
+    return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(SETTINGS)}
 
 
 def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
@@ -53,7 +53,7 @@ def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, An
     return setting
 
 
-_SETTINGS: Final = {
+SETTINGS: Final = {
     "LoggingLevel": ("logging", "loglevel"),
     "DataTraceEnabled": ("logging", "dataTrace"),
     "MetricsEnabled": ("metrics", "enabled"),
@@ -71,7 +71,7 @@ def _serialize_method_settings(settings: list[Mapping[str, Any]]) -> dict[str, A
     for entry in settings:
         path, method = _build_method_key(entry)
         kinds = result.setdefault(path.replace("~1", "/"), {}).setdefault(method, {})
-        for name, (kind, field) in _SETTINGS.items():
+        for name, (kind, field) in SETTINGS.items():
             if entry.get(name) not in (None, ""):
                 kinds.setdefault(kind, {})[field] = entry[name]
     return result
@@ -125,28 +125,33 @@ _SWITCHED_OFF: Final = {
     "LoggingLevel": "OFF",
     "MetricsEnabled": False,
 }
-_ALL_METHODS: Final = "*/*"
+ALL_METHODS: Final = "*/*"
 
 
-def _normalize_method_key(key: str) -> str:
+def normalize_method_key(key: str) -> str:
+    """Return a key of GetStage's `methodSettings` without escapes and leading slashes."""
     return key.replace("~1", "/").lstrip("/")
+
+
+def identify_method_setting(declared: Mapping[str, Any]) -> str:
+    """Return the normalized key of a declared method setting."""
+    return normalize_method_key("/".join(_build_method_key(declared)))
 
 
 def _list_overrides(read: ChildRead) -> Iterator[Child]:
     """Yield the settings of undeclared methods, and undeclared features that are on for declared ones."""
     live = (read.fetch(_GET_STAGE) or {}).get("methodSettings", {})
-    declared: dict[str, Any] = {_ALL_METHODS: {}} | {
-        _normalize_method_key("/".join(_build_method_key(entry))): entry
-        for entry in read.properties.get("MethodSettings") or ()
+    declared: dict[str, Any] = {ALL_METHODS: {}} | {
+        identify_method_setting(entry): entry for entry in read.properties.get("MethodSettings") or ()
     }
     for key, settings in live.items():
-        entry = declared.get(_normalize_method_key(key))
+        entry = declared.get(normalize_method_key(key))
         if entry is None:
             yield {"path": key, **settings, "undo": {"op": "remove", "path": f"/{key}"}}
             continue
         for name, off in _SWITCHED_OFF.items():
-            field, path = to_camel_case(name), "/".join((key, *_SETTINGS[name]))
-            inherited = off if key == _ALL_METHODS else live.get(_ALL_METHODS, {}).get(field)
+            field, path = to_camel_case(name), "/".join((key, *SETTINGS[name]))
+            inherited = off if key == ALL_METHODS else live.get(ALL_METHODS, {}).get(field)
             if name not in entry and settings.get(field, off) not in (off, inherited):
                 undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
                 yield {"path": path, field: settings[field], "undo": undo}

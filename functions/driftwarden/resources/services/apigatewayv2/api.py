@@ -8,6 +8,7 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.apigatewayv2.children import API_CHILDREN
+from driftwarden.resources.services.apigatewayv2.definition import DEFINITION
 from driftwarden.resources.services.apigatewayv2.shared import (
     API_ID,
     NOT_FOUND_CODES,
@@ -62,6 +63,7 @@ API = ParentType(
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetApi", {"ApiId": "{id}"}),),
     children=API_CHILDREN,
+    expansions=(DEFINITION,),
     properties={
         "ApiKeySelectionExpression": Prop(
             read=read_only_if("ProtocolType", "WEBSOCKET", "ApiKeySelectionExpression"),

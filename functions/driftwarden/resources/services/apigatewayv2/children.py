@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import Final
 
 from driftwarden.core.model import SeverityLevel
@@ -14,17 +15,23 @@ from driftwarden.resources.spec.children import (
     list_call,
     pair_fields,
 )
-from driftwarden.resources.spec.openapi import defines_authorizer, defines_path, explain_unreadable_definition
+from driftwarden.resources.spec.expansion import is_defined_in
 from driftwarden.resources.spec.types import Write
 
 _API: Final = {"ApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/apis/{id}"
+LIST_ROUTES = list_call("GetRoutes", _API, "Items")
+LIST_AUTHORIZERS = list_call("GetAuthorizers", _API, "Items")
+
+
+def identify_route(route: Child) -> str:
+    """Return a route's key in the form `GET:/orders`."""
+    return str(route["RouteKey"]).replace(" ", ":")
 
 
 def _is_implicit_route(route: Child, read: ChildRead) -> bool:
     """Recognize the route of a quick-create API and the routes of an OpenAPI definition."""
-    method, _, path = route["RouteKey"].rpartition(" ")
-    return bool(route.get("ApiGatewayManaged")) or defines_path(read.properties, path, method or "ANY")
+    return bool(route.get("ApiGatewayManaged")) or is_defined_in("DefinedRoutes", identify_route)(route, read)
 
 
 def _is_public_route(route: Child) -> bool:
@@ -37,8 +44,8 @@ def _is_public_route(route: Child) -> bool:
 API_CHILDREN = (
     ChildCollection(
         name="Routes",
-        calls=(list_call("GetRoutes", _API, "Items"),),
-        identity=lambda route: route["RouteKey"].replace(" ", ":"),
+        calls=(LIST_ROUTES,),
+        identity=identify_route,
         declared_by=(
             DeclaredBy(
                 "AWS::ApiGatewayV2::Route",
@@ -48,7 +55,6 @@ API_CHILDREN = (
             ),
         ),
         is_implicit=_is_implicit_route,
-        skip_reason=explain_unreadable_definition,
         created_by="CreateRoute",
         level=SeverityLevel.HIGH,
         effect="An added route exposes another operation",
@@ -77,7 +83,7 @@ API_CHILDREN = (
     ),
     ChildCollection(
         name="Authorizers",
-        calls=(list_call("GetAuthorizers", _API, "Items"),),
+        calls=(LIST_AUTHORIZERS,),
         identity="AuthorizerId",
         declared_by=(
             DeclaredBy(
@@ -87,8 +93,7 @@ API_CHILDREN = (
                 values=pair_fields("AuthorizerUri", "JwtConfiguration.Issuer"),
             ),
         ),
-        is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["Name"]),
-        skip_reason=explain_unreadable_definition,
+        is_implicit=is_defined_in("DefinedAuthorizers", itemgetter("Name")),
         created_by="CreateAuthorizer",
         level=SeverityLevel.HIGH,
         effect="An added authorizer can admit other callers",

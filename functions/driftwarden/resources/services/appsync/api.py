@@ -27,6 +27,7 @@ from driftwarden.resources.spec.converters import (
     to_camel_case,
 )
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
@@ -249,6 +250,7 @@ GRAPHQL_SCHEMA = ResourceType(
         ),
         "DefinitionS3Location": Prop(unreadable_reason="it is only used during deployment"),
     },
+    expansions=(expand_s3_object("Definition"),),
     writes=(_SCHEMA,),
 )
 

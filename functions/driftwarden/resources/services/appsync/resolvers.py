@@ -13,6 +13,7 @@ from driftwarden.resources.spec.converters import (
     convert_fields,
     non_empty,
 )
+from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -86,6 +87,9 @@ def _read_response_template(context: ResourceRead) -> Any:
     return ABSENT if _runs_code(context) else context.get("main.responseMappingTemplate", "")
 
 
+_CODE_IN_S3: Final = tuple(
+    map(expand_s3_object, ("Code", "RequestMappingTemplate", "ResponseMappingTemplate"))
+)
 _INLINE_CODE_HANDLER: Final = UpdateHandler(
     not_resent=("CodeS3Location", "RequestMappingTemplateS3Location", "ResponseMappingTemplateS3Location"),
     evidence="GetResolver and GetFunction references: the content is returned inline",
@@ -123,11 +127,14 @@ RESOLVER = ResourceType(
     },
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
+    expansions=_CODE_IN_S3,
     update_handler=_INLINE_CODE_HANDLER,
 )
 
 
-FUNCTION = ResourceType(name="AWS::AppSync::FunctionConfiguration", update_handler=_INLINE_CODE_HANDLER)
+FUNCTION = ResourceType(
+    name="AWS::AppSync::FunctionConfiguration", expansions=_CODE_IN_S3, update_handler=_INLINE_CODE_HANDLER
+)
 
 
 TYPES = (DATA_SOURCE, RESOLVER, FUNCTION)

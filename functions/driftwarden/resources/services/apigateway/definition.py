@@ -1,0 +1,167 @@
+"""The methods, authorizers and settings that the OpenAPI definition of a REST API creates."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.model import Properties
+from driftwarden.resources.services.apigateway.children import LIST_AUTHORIZERS, LIST_RESOURCES
+from driftwarden.resources.spec.children import ChildRead
+from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
+from driftwarden.resources.spec.openapi import (
+    EXTENSION,
+    REIMPORT,
+    OpenApiDefinition,
+    as_list,
+    as_map,
+    as_text,
+    convert_authorization,
+    convert_integration,
+    get_or_unknown,
+    select_authorizers,
+    select_fields,
+)
+
+_INTEGRATION: Final = {
+    **dict.fromkeys(("type", "uri", "httpMethod", "credentials", "connectionId", "integrationTarget")),
+    **dict.fromkeys(("cacheKeyParameters", "contentHandling", "requestParameters", "requestTemplates")),
+    "connectionType": "INTERNET",
+    "passthroughBehavior": "WHEN_NO_MATCH",
+    "responseTransferMode": "BUFFERED",
+    "timeoutInMillis": 29000,
+    "tlsConfig": {"insecureSkipVerification": False},
+}
+"""The compared fields with their defaults (PutIntegration reference)."""
+_RESPONSE: Final = ("contentHandling", "responseParameters", "responseTemplates", "selectionPattern")
+_SETTINGS: Final = (
+    "api-key-source",
+    "binary-media-types",
+    "endpoint-configuration",
+    "minimum-compression-size",
+)
+
+
+def _convert_integration(fields: Properties, responses: Properties) -> dict[str, Any]:
+    by_status = {status: select_fields(response, *_RESPONSE) for status, response in responses.items()}
+    return convert_integration(fields, _INTEGRATION) | (
+        {"IntegrationResponses": by_status} if by_status else {}
+    )
+
+
+def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+    fields, responses = definition.resolve(value), {}
+    # A REST API ignores the payload format version.
+    others = fields.keys() - {*_INTEGRATION, "payloadFormatVersion", "responses"}
+    definition.skipped |= {f"{name} of integrations" for name in others}
+    for pattern, item in as_map(fields.get("responses")).items():
+        response = definition.resolve(item)
+        if (status := as_text(response.get("statusCode", 200))) in responses:
+            raise ValueUnavailable("several integration responses have the same status code")
+        responses[status] = {**response, "selectionPattern": "" if pattern == "default" else pattern}
+    # The import drops a mapping that is not text, with a warning.
+    parameters = {k: v for k, v in as_map(fields.get("requestParameters")).items() if isinstance(v, str)}
+    return _convert_integration({**fields, "requestParameters": parameters}, responses)
+
+
+def _expand_method(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+    operation = definition.resolve(value)
+    definition.skip_extensions(operation, "auth", "integration")
+    definition.skipped |= {
+        f"{name} of methods" for name in ("parameters", "requestBody", "responses") if operation.get(name)
+    }
+    method = definition.get_authorization(operation)
+    if integration := operation.get(f"{EXTENSION}integration"):
+        method["Integration"] = get_or_unknown(_expand_integration, definition, integration)
+    return method
+
+
+def _get_base_mode(properties: Properties) -> Any:
+    """Only `basepath` is documented (ImportRestApi reference), so another spelling has an unknown effect."""
+    parameters = as_map(properties.get("Parameters"))
+    return parameters.get("basepath", "" if "basepath" in map(str.lower, parameters) else "ignore")
+
+
+def _add_media_types(declared: Any, defined: Any) -> list[Any]:
+    """Return the types of the property, which writes `/` as `~1`, and those of the definition."""
+    names = (*as_list(declared), *as_list(defined))
+    return list(dict.fromkeys(str(name).replace("~1", "/") for name in names))
+
+
+def _expand(source: ExpansionInput) -> Properties:
+    definition, declared, methods = OpenApiDefinition(source), source.record.properties, {}
+    for method, path, operation in definition.iter_operations(_get_base_mode(declared)):
+        if method:
+            methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation)
+        elif path != "/":
+            source.add_gap(("Resources",), "the definition has a path without methods")
+    root, endpoint = definition.root, definition.get_endpoint_configuration()
+    definition.skip_extensions(root, "policy", *_SETTINGS)
+    if root.get("definitions") or as_map(root.get("components")).get("schemas"):
+        definition.skipped.add("models")
+    key_source = root.get(f"{EXTENSION}api-key-source")
+    values = definition.finish(
+        ApiKeySourceType=key_source and get_or_unknown(lambda: as_text(key_source).upper()),
+        DefinedAuthorizers=definition.list_authorizers(),
+        DefinedMethods=methods,
+        DisableExecuteApiEndpoint=endpoint.get("disableExecuteApiEndpoint"),
+        MinimumCompressionSize=root.get(f"{EXTENSION}minimum-compression-size"),
+        Name=definition.get_info("title"),
+        Policy=root.get(f"{EXTENSION}policy"),
+    )
+    if media_types := root.get(f"{EXTENSION}binary-media-types"):
+        values["BinaryMediaTypes"] = get_or_unknown(
+            _add_media_types, declared.get("BinaryMediaTypes"), media_types
+        )
+    if endpoints := select_fields(endpoint, "vpcEndpointIds"):
+        values["EndpointConfiguration"] = endpoints | dict(as_map(declared.get("EndpointConfiguration")))
+    return values
+
+
+def _read_method(read: ChildRead, method: Properties) -> dict[str, Any]:
+    kind, authorizer = method.get("authorizationType", "NONE"), method.get("authorizerId")
+    # The definition knows authorizers only by name, which is unique within an API.
+    names = {item["id"]: item["name"] for item in read.fetch(LIST_AUTHORIZERS)} if authorizer else {}
+    result = convert_authorization(kind, names.get(authorizer, authorizer), method.get("authorizationScopes"))
+    if integration := method.get("methodIntegration"):
+        result["Integration"] = _convert_integration(integration, integration.get("integrationResponses", {}))
+    return result | {"ApiKeyRequired": method.get("apiKeyRequired", False)}
+
+
+def _read_methods(read: ChildRead, expected: Properties) -> Properties:
+    return {
+        key: _read_method(read, method)
+        for resource in read.fetch(LIST_RESOURCES)
+        for name, method in resource.get("resourceMethods", {}).items()
+        if (key := f"{name}:{resource['path']}") in expected
+    }
+
+
+DEFINITION = Expansion(
+    sources=("Body", "BodyS3Location"),
+    expand=_expand,
+    targets=(
+        "ApiKeySourceType",
+        "BinaryMediaTypes",
+        "DisableExecuteApiEndpoint",
+        "EndpointConfiguration",
+        "MinimumCompressionSize",
+        "Name",
+        "Policy",
+    ),
+    children={
+        "DefinedAuthorizers": DefinedChildren(
+            resource_type="AWS::ApiGateway::Authorizer",
+            calls=(LIST_AUTHORIZERS,),
+            read=lambda read, expected: select_authorizers(read.fetch(LIST_AUTHORIZERS), expected, 300),
+            advice=REIMPORT,
+        ),
+        "DefinedMethods": DefinedChildren(
+            resource_type="AWS::ApiGateway::Method",
+            calls=(LIST_RESOURCES, LIST_AUTHORIZERS),
+            read=_read_methods,
+            advice=REIMPORT,
+        ),
+    },
+    collections=("Authorizers", "Methods", "Resources"),
+)

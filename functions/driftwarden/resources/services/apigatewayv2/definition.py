@@ -1,0 +1,138 @@
+"""The routes, authorizers and settings that the OpenAPI definition of an HTTP API creates."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.model import Properties
+from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZERS, LIST_ROUTES, identify_route
+from driftwarden.resources.spec.children import ChildRead, list_call
+from driftwarden.resources.spec.converters import to_camel_case
+from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
+from driftwarden.resources.spec.openapi import (
+    EXTENSION,
+    REIMPORT,
+    OpenApiDefinition,
+    as_list,
+    as_map,
+    as_text,
+    convert_authorization,
+    convert_integration,
+    get_or_unknown,
+    select_authorizers,
+    select_fields,
+)
+
+_LIST_INTEGRATIONS = list_call("GetIntegrations", {"ApiId": "{id}"}, "Items")
+_INTEGRATION: Final = {
+    **dict.fromkeys(("type", "uri", "httpMethod", "credentials", "connectionId", "integrationSubtype")),
+    **dict.fromkeys(("requestParameters", "responseParameters", "tlsConfig")),
+    "connectionType": "INTERNET",
+    "payloadFormatVersion": "1.0",
+    "timeoutInMillis": 30000,
+}
+"""The compared fields with their defaults (CreateIntegration reference). An import ignores the others."""
+_DEFINITION_NAMES: Final = {
+    "AuthorizerCredentialsArn": "authorizerCredentials",
+    "AuthorizerType": "type",
+    "CredentialsArn": "credentials",
+    "IntegrationMethod": "httpMethod",
+    "IntegrationType": "type",
+    "IntegrationUri": "uri",
+}
+_CORS: Final = ("allowCredentials", "allowHeaders", "allowMethods", "allowOrigins", "exposeHeaders", "maxAge")
+
+
+def _expand_route(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+    operation = definition.resolve(value)
+    route = definition.get_authorization(operation)
+    del route["ApiKeyRequired"]  # HTTP APIs have no API keys.
+    if integration := operation.get(f"{EXTENSION}integration"):
+        route["Integration"] = get_or_unknown(
+            lambda: convert_integration(definition.resolve(integration), _INTEGRATION)
+        )
+    return route
+
+
+def _add_tags(declared: Any, defined: Any) -> dict[str, Any]:
+    """A tag without the extension gets an empty value (Developer Guide, "x-amazon-apigateway-tag-value")."""
+    tags = map(as_map, as_list(defined))
+    return {as_text(tag.get("name")): tag.get(f"{EXTENSION}tag-value", "") for tag in tags} | {
+        **as_map(declared)
+    }
+
+
+def _expand(source: ExpansionInput) -> Properties:
+    definition, declared, routes = OpenApiDefinition(source), source.record.properties, {}
+    for method, path, operation in definition.iter_operations(declared.get("BasePath", "ignore")):
+        is_default = method == "ANY" and path.endswith("/$default")
+        if method:
+            key = "$default" if is_default else f"{method}:{path}"
+            routes[key] = get_or_unknown(_expand_route, definition, operation)
+    root = definition.root
+    definition.skip_extensions(root, "cors", "endpoint-configuration", "importexport-version")
+    values = definition.finish(
+        CorsConfiguration=get_or_unknown(lambda: select_fields(as_map(root.get(f"{EXTENSION}cors")), *_CORS)),
+        DefinedAuthorizers=definition.list_authorizers(),
+        DefinedRoutes=routes,
+        Description=definition.get_info("description"),
+        DisableExecuteApiEndpoint=definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),
+        Name=definition.get_info("title"),
+    )
+    if root.get("tags"):
+        values["Tags"] = get_or_unknown(_add_tags, declared.get("Tags"), root["tags"])
+    return values
+
+
+def _to_definition_format(item: Properties) -> dict[str, Any]:
+    return {
+        _DEFINITION_NAMES.get(name, to_camel_case(name)): (
+            _to_definition_format(value) if name in ("JwtConfiguration", "TlsConfig") else value
+        )
+        for name, value in item.items()
+    }
+
+
+def _read_route(read: ChildRead, route: Properties) -> dict[str, Any]:
+    kind, authorizer = route.get("AuthorizationType", "NONE"), route.get("AuthorizerId")
+    # The definition knows authorizers only by name, which is unique within an API.
+    names = (
+        {item["AuthorizerId"]: item["Name"] for item in read.fetch(LIST_AUTHORIZERS)} if authorizer else {}
+    )
+    result = convert_authorization(kind, names.get(authorizer, authorizer), route.get("AuthorizationScopes"))
+    for integration in read.fetch(_LIST_INTEGRATIONS) if route.get("Target") else ():
+        if route["Target"] == f"integrations/{integration['IntegrationId']}":
+            result["Integration"] = convert_integration(_to_definition_format(integration), _INTEGRATION)
+    return result
+
+
+def _read_routes(read: ChildRead, expected: Properties) -> Properties:
+    routes = {identify_route(route): route for route in read.fetch(LIST_ROUTES)}
+    return {key: _read_route(read, route) for key, route in routes.items() if key in expected}
+
+
+def _read_authorizers(read: ChildRead, expected: Properties) -> Properties:
+    return select_authorizers(list(map(_to_definition_format, read.fetch(LIST_AUTHORIZERS))), expected, 0)
+
+
+DEFINITION = Expansion(
+    sources=("Body", "BodyS3Location"),
+    options=("BasePath",),
+    expand=_expand,
+    targets=("CorsConfiguration", "Description", "DisableExecuteApiEndpoint", "Name", "Tags"),
+    children={
+        "DefinedAuthorizers": DefinedChildren(
+            resource_type="AWS::ApiGatewayV2::Authorizer",
+            calls=(LIST_AUTHORIZERS,),
+            read=_read_authorizers,
+            advice=REIMPORT,
+        ),
+        "DefinedRoutes": DefinedChildren(
+            resource_type="AWS::ApiGatewayV2::Route",
+            calls=(LIST_ROUTES, LIST_AUTHORIZERS, _LIST_INTEGRATIONS),
+            read=_read_routes,
+            advice=REIMPORT,
+        ),
+    },
+    collections=("Authorizers", "Routes"),
+)

@@ -1,0 +1,120 @@
+"""Declarations for properties that define other values indirectly, such as an OpenAPI definition.
+
+A scan replaces them with the values that they define before it compares (see `scan/expansion.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Protocol
+
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.resources.spec.controllers import Controller
+from driftwarden.resources.spec.siblings import SiblingLookup
+
+if TYPE_CHECKING:
+    from driftwarden.resources.spec.children import Child, ChildRead
+    from driftwarden.resources.spec.types import Call
+
+
+class ExpansionInput(Protocol):
+    """The resource that is being expanded. `source` names the property that holds or locates the input."""
+
+    record: ResourceState
+    source: str
+    region: str
+    account: str
+    stack: SiblingLookup
+
+    def read_text(self) -> str:
+        """Return the S3 object that `source` locates. Raises ValueUnavailable."""
+
+    def read_document(self) -> Mapping[str, Any]:
+        """Return the inline or S3 document, parsed as JSON or YAML. Raises ValueUnavailable."""
+
+    def add_gap(self, path: Path, reason: str) -> None:
+        """Report a part as not compared. A gap at the name of a child collection skips its additions."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DefinedChildren:
+    """Child resources that a property defines. They are compared as a property that maps names to fields.
+
+    Both sides contain the same selection of fields, so a field that is only live is an undeclared value.
+
+    Attributes:
+        resource_type: The type whose severity rules rate a child. Fields have the names of its properties.
+        calls: The requests that `read` makes.
+        read: Given the expected children by name, returns those of them that exist.
+        advice: How to restore a child. Reverts do not write it.
+        controlled_by: As in `Prop`.
+    """
+
+    resource_type: str
+    calls: tuple[Call, ...]
+    read: Callable[[ChildRead, Properties], Properties]
+    advice: str
+    controlled_by: Controller | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Expansion:
+    """Replaces input properties with the values that they define.
+
+    Attributes:
+        sources: The alternative properties that hold or locate the input. A name that ends with `S3Location`
+            locates an object.
+        options: Further properties that `expand` consumes.
+        expand: Returns properties and children. A part that cannot be determined is an unknown value.
+            Raises ValueUnavailable if that applies to all of them.
+        targets: The properties that the input can set. Unless declared, they are unknown if `expand` fails.
+        children: The children that the input defines, by the first segment of their path.
+        collections: The child collections whose additions cannot be recognized if `expand` fails.
+    """
+
+    sources: tuple[str, ...]
+    options: tuple[str, ...] = ()
+    expand: Callable[[ExpansionInput], Properties]
+    targets: tuple[str, ...] = ()
+    children: Mapping[str, DefinedChildren] = field(default_factory=dict)
+    collections: tuple[str, ...] = ()
+
+    @property
+    def inputs(self) -> tuple[str, ...]:
+        """The properties that the expansion replaces."""
+        return (*self.sources, *self.options)
+
+    @property
+    def s3_sources(self) -> tuple[str, ...]:
+        """The sources that locate an S3 object."""
+        return tuple(name for name in self.sources if name.endswith("S3Location"))
+
+
+def is_defined_in(name: str, identify: Callable[[Child], str]) -> Callable[[Child, ChildRead], bool]:
+    """Build a `ChildCollection.is_implicit` for the children that are compared under the property `name`."""
+    return lambda child, read: identify(child) in read.record.properties.get(name, ())
+
+
+def expand_s3_object(target: str, *, is_document: bool = False) -> Expansion:
+    """Declare that `<target>S3Location` locates the text, or the JSON or YAML document, of `target`."""
+    return Expansion(
+        sources=(f"{target}S3Location",),
+        expand=lambda source: {target: source.read_document() if is_document else source.read_text()},
+        targets=(target,),
+    )
+
+
+def parse_s3_location(location: Any) -> dict[str, str]:
+    """Return the `Bucket`, `Key`, `Version` and `ETag` of a location object or an `s3://` URI.
+
+    Raises:
+        ValueUnavailable: The location has another form.
+    """
+    if isinstance(location, str) and location.startswith("s3://"):
+        location = dict(zip(("Bucket", "Key"), location.removeprefix("s3://").split("/", 1), strict=False))
+    if not (isinstance(location, Mapping) and location.get("Bucket") and location.get("Key")):
+        raise ValueUnavailable("it does not name an S3 bucket and key")
+    fields = {"ETag": location.get("Etag"), **location}
+    return {name: str(fields.get(name) or "") for name in ("Bucket", "Key", "Version", "ETag")}
