@@ -13,8 +13,8 @@ from constructs import Construct
 from infra.iam.nag import suppress_all_resources, suppress_findings
 
 _MAX_POLICY_CHARS: Final = 6144
-_MAX_STATEMENT_CHARS: Final = 5900
-"""Budget for actions, resources and conditions."""
+_MAX_STATEMENT_CHARS: Final = 6020
+"""Budget for actions, resources and conditions. The rest of a policy takes up to 115 characters."""
 _MAX_STATEMENT_RESOURCES: Final = 20
 
 
@@ -62,13 +62,25 @@ def create_managed_policies(
             statements=[statement],
         )
         suppress_all_resources(policy, reasons)
-        suppress_findings(
-            policy,
-            "Listing every Describe and List action would exceed IAM's quota per role.",
-            *(f"AwsSolutions-IAM5[Action::{action}]" for action in statement.actions if "*" in action),
-        )
+        _suppress_wildcard_actions(policy, statement)
         policies.append(policy)
     return policies
+
+
+def copy_inline(policy: iam.ManagedPolicy, role: iam.Role) -> None:
+    """Add the statements of a policy from `create_managed_policies` to a role's inline policy."""
+    for statement in map(iam.PolicyStatement.from_json, policy.document.to_json()["Statement"]):
+        role.add_to_policy(statement)
+        if statement.effect == iam.Effect.ALLOW:
+            _suppress_wildcard_actions(role, statement)
+
+
+def _suppress_wildcard_actions(scope: Construct, statement: iam.PolicyStatement) -> None:
+    suppress_findings(
+        scope,
+        "Listing every Describe and List action would exceed IAM's quota per role.",
+        *(f"AwsSolutions-IAM5[Action::{action}]" for action in statement.actions if "*" in action),
+    )
 
 
 def append_statement(

@@ -24,7 +24,8 @@ from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.reads import create_default_read_policies, list_default_actions
 from infra.iam.revert import ANY_ROLE, build_member_write_statements
 from infra.iam.self_protection import deny_bucket_changes
-from infra.iam.statements import compact_statements, create_managed_policies
+from infra.iam.statements import compact_statements, copy_inline, create_managed_policies
+from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH, MAX_POLICIES_PER_ROLE
 
 _WRITE_JUSTIFICATION: Final = {
     "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
@@ -51,6 +52,8 @@ class MemberStack(cdk.Stack):
             synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
             tags=defaults.resource_tags,
         )
+        # With its own estimate of 150, the CDK moves statements that fit inline into one policy too many.
+        self.node.set_context("@aws-cdk/aws-iam.arnSizeEstimate", DEFAULT_TOKEN_LENGTH)
         self._deployment = defaults.deployment
         self._hub = self._add_parameter(
             "HubAccountId", "The account that Driftwarden is deployed in.", r"^\d{12}$"
@@ -155,7 +158,11 @@ class MemberStack(cdk.Stack):
         actions = list_revert_role_actions(list_default_types()) - list_default_actions()
         write_statement = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
         writes = create_managed_policies(self, "Revert", [write_statement], _WRITE_JUSTIFICATION)
-        grant_account_read(role, (*reads, *writes), self._stacks, self._state_bucket_arn)
+        # The read policies grow with the registry. Those beyond IAM's quota per role are copied inline.
+        room = MAX_POLICIES_PER_ROLE - len(writes)
+        grant_account_read(role, (*reads[:room], *writes), self._stacks, self._state_bucket_arn)
+        for policy in reads[room:]:
+            copy_inline(policy, role)
         locks = f"{self._state_bucket_arn}/*/lock.json"
         role.add_to_policy(
             iam.PolicyStatement(

@@ -25,7 +25,7 @@ _PSEUDO_PARAMETER_LENGTHS: Final = {
     "AWS::URLSuffix": 13,
     "AWS::StackName": 32,
 }
-_DEFAULT_TOKEN_LENGTH: Final = 100
+DEFAULT_TOKEN_LENGTH: Final = 100
 """Assumed length of an ARN or name that is resolved at deployment."""
 
 _MORE_STACKS_HINT: Final = "raise scanner_stacks in [defaults], which moves scanners once"
@@ -122,7 +122,7 @@ def _replace_intrinsics(value: Any) -> Any:
         separator, parts = value["Fn::Join"]
         return str(separator).join(str(_replace_intrinsics(part)) for part in parts)
     if len(value) == 1 and next(iter(value)).startswith(("Fn::", "Ref")):
-        return "x" * _PSEUDO_PARAMETER_LENGTHS.get(str(value.get("Ref")), _DEFAULT_TOKEN_LENGTH)
+        return "x" * _PSEUDO_PARAMETER_LENGTHS.get(str(value.get("Ref")), DEFAULT_TOKEN_LENGTH)
     return {key: _replace_intrinsics(item) for key, item in value.items()}
 
 
