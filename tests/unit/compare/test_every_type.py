@@ -40,8 +40,12 @@ def test_an_edit_of_a_declared_value_is_reported(service: str) -> None:
         properties = generate_value(schema.root, rng) or {}
         record = ResourceState(logical_id="R", resource_type=name, physical_id="r", properties=properties)
         context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"R": record})
-        # An edit raises a number, as DynamoDB itself does with warm throughput.
-        paths = [path for path in iter_leaf_paths(properties) if "WarmThroughput" not in path]
+        # DynamoDB raises warm throughput itself, and IAM clears the flag when the user signs in.
+        paths = [
+            path
+            for path in iter_leaf_paths(properties)
+            if {"WarmThroughput", "PasswordResetRequired"}.isdisjoint(path)
+        ]
         for path in rng.sample(paths, min(8, len(paths))):
             result = compare(record, properties, apply_edit(properties, path), context)
             if path[0] not in {change.path[0] for change in result.changes}:
