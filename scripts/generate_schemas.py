@@ -67,6 +67,9 @@ DEFAULT = re.compile(
 """Captures the default value stated in a description."""
 
 
+MAX_ENUM_VALUES = 60
+"""Longer enums, such as lists of instance types, are left out to keep the file small."""
+
 BOUNDS = [f"{end}{name}" for name in ("imum", "Length", "Items", "Properties") for end in ("min", "max")]
 JAVA_CLASS = re.compile(r"\\[pP]\{\w+\}")
 
@@ -128,6 +131,8 @@ def extract_shape(node: Any) -> Json:
             out[word] = True
     out.update({word: node[word] for word in ("default", "format") if word in node})
     out.update(extract_limits(node))
+    if 0 < len(values := list_enum_values(node)) <= MAX_ENUM_VALUES:
+        out["enum"] = values
     if is_case_insensitive(node) or is_hexadecimal(node):
         out["caseless"] = True
     if (default := find_documented_default(node, out)) is not None:
@@ -173,8 +178,7 @@ def find_documented_default(node: Json, out: Json) -> Any:
         return {"true": True, "false": False}.get(word.lower())
     if kind in ("integer", "number"):
         return int(word) if word.isdecimal() else None
-    values = [value for branch in list_alternatives(node) for value in branch.get("enum", ())]
-    return next((value for value in values if isinstance(value, str) and value.lower() == word.lower()), None)
+    return next((value for value in list_enum_values(node) if value.lower() == word.lower()), None)
 
 
 def infer_string_format(node: Json, *, referring: bool) -> Json:
@@ -214,15 +218,22 @@ def extract_structure(node: Json) -> Json:
     return out
 
 
+def list_enum_values(node: Json) -> list[str]:
+    """Return the strings in the enums of a node and its alternatives. An empty one only clears a value."""
+    return sorted(
+        {
+            value
+            for branch in list_alternatives(node)
+            for word in ("enum", "enumCaseInsensitive")
+            for value in branch.get(word, ())
+            if isinstance(value, str) and value
+        }
+    )
+
+
 def is_case_insensitive(node: Json) -> bool:
     """Return whether the node is a string enum whose values stay distinct when case is ignored."""
-    values = [
-        value
-        for branch in list_alternatives(node)
-        for word in ("enum", "enumCaseInsensitive")
-        for value in branch.get(word, ())
-    ]
-    texts = {value for value in values if isinstance(value, str)}
+    texts = list_enum_values(node)
     return bool(texts) and len({value.lower() for value in texts}) == len(texts)
 
 
