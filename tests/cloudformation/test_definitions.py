@@ -227,6 +227,29 @@ def test_unusable_definition_is_a_gap_and_no_finding(
     assert list_gaps(report).keys() >= {"Body", "DefinedMethods", "Methods", "Policy"}
 
 
+def test_integration_that_an_http_api_ignores_is_a_gap(account: Account, gateway: FakeApiGateway) -> None:
+    gateway.http_body["paths"]["/orders"]["options"] = {INTEGRATION: {"type": "mock"}}
+    gateway.http["routes"]["OPTIONS /orders"] = {}
+    deploy(account, HTTP, {"Body": gateway.http_body})
+    report = account.scan()
+    assert (rate(report), list(list_gaps(report))) == ({}, ["DefinedRoutes.OPTIONS:/orders.Integration"])
+
+
+def test_partial_scan_and_rules_address_a_method(
+    account: Account, gateway: FakeApiGateway, tmp_path: Path
+) -> None:
+    deploy(account, REST, {"Body": gateway.rest_body})
+    gateway.rest["paths"]["/admin/{proxy+}"]["ANY"]["methodIntegration"]["timeoutInMillis"] = 50
+    (path,) = rate(account.scan())
+    statuses = [account.run("drift", "Shop", "--only", f"It:{name}").status for name in (path, "Policy")]
+    (rules := tmp_path / "rules.toml").write_text(
+        f"[[ignore]]\nlogical_id = 'It'\npath = '{path}'\nreason = 'test'\n"
+    )
+    ignored = account.run("drift", "Shop", "--ignore-file", str(rules))
+    assert (statuses, ignored.status, "no effect" in ignored.err) == ([1, 0], 0, False), ignored.output
+    assert "TimeoutInMillis" in account.run("drift", "Shop", "--why", "It").out
+
+
 def test_failed_listing_is_not_a_deletion(account: Account, gateway: FakeApiGateway) -> None:
     deploy(account, REST, {"Body": gateway.rest_body})
     gateway.denied.add("GetResources")
@@ -449,7 +472,7 @@ RELEASE = {
         "Variables": {"table": "orders"},
         "Tags": [{"Key": "team", "Value": "shop"}],
         "AccessLogSetting": {"DestinationArn": "logs", "Format": "$context.requestId"},
-        "MethodSettings": [{"ResourcePath": "/~1orders", "HttpMethod": "GET", "ThrottlingRateLimit": 5}],
+        "MethodSettings": [{"ResourcePath": "/~1orders", "HttpMethod": "GET", "ThrottlingRateLimit": "5"}],
     },
 }
 _SETTINGS = {"loggingLevel": "ERROR", "metricsEnabled": False, "throttlingRateLimit": 10000.0}

@@ -195,6 +195,7 @@ def _build_http_state() -> dict[str, Any]:
                 "AuthorizerPayloadFormatVersion": "2.0",
                 "AuthorizerResultTtlInSeconds": 0,
                 "EnableSimpleResponses": False,
+                "JwtConfiguration": {"Audience": []},
                 "IdentitySource": ["$context.b", "$request.header.A"],
             },
         },

@@ -273,10 +273,10 @@ def convert_authorizer(fields: Properties) -> dict[str, Any]:
     sources = result.get("IdentitySource")
     if isinstance(sources, str) and not (has_unknown(sources) or sources == "***"):
         result["IdentitySource"] = [source.strip() for source in sources.split(",")]
-    if jwt := as_map(fields.get("jwtConfiguration")):
+    if result.get("Type") == "JWT":
         result["JwtConfiguration"] = {
             "Issuer": format_unknown("API Gateway discovers the issuer"),
-            **select_fields(jwt, "audience", "issuer"),
+            **select_fields(as_map(fields.get("jwtConfiguration")), "audience", "issuer"),
         }
     if result.get("Type") not in _AUTHORIZATION_TYPES:  # Only Lambda authorizers have these settings.
         return {name: value for name, value in result.items() if name not in (_TTL, "EnableSimpleResponses")}

@@ -99,6 +99,8 @@ def _expand(source: ExpansionInput) -> Properties:
     definition.skip_extensions(root, "policy", *_SETTINGS)
     if root.get("definitions") or as_map(root.get("components")).get("schemas"):
         definition.skipped.add("models")
+    if any(isinstance(item, dict) and item.get("parameters") for item in as_map(root.get("paths")).values()):
+        definition.skipped.add("parameters of methods")
     key_source = root.get(f"{EXTENSION}api-key-source")
     values = definition.finish(
         ApiKeySourceType=key_source and get_or_unknown(lambda: as_text(key_source).upper()),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import Properties
 from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZERS, LIST_ROUTES, identify_route
 from driftwarden.resources.spec.children import ChildRead, list_call
@@ -43,14 +44,19 @@ _DEFINITION_NAMES: Final = {
 _CORS: Final = ("allowCredentials", "allowHeaders", "allowMethods", "allowOrigins", "exposeHeaders", "maxAge")
 
 
+def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+    integration = convert_integration(definition.resolve(value), _INTEGRATION)
+    if as_text(integration.get("Type")) not in ("AWS_PROXY", "HTTP_PROXY"):
+        raise ValueUnavailable("HTTP APIs do not support the integration type")
+    return integration
+
+
 def _expand_route(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
     operation = definition.resolve(value)
     route = definition.get_authorization(operation)
     del route["ApiKeyRequired"]  # HTTP APIs have no API keys.
     if integration := operation.get(f"{EXTENSION}integration"):
-        route["Integration"] = get_or_unknown(
-            lambda: convert_integration(definition.resolve(integration), _INTEGRATION)
-        )
+        route["Integration"] = get_or_unknown(_expand_integration, definition, integration)
     return route
 
 
