@@ -204,10 +204,11 @@ class ScanRunner:
             ResourceWriteEntry.model_validate({"logicalId": logical_id, "at": self._scan.started})
             for logical_id in deferred_ids
         ]
-        if queue is None or self._is_partial or not writes:
+        if queue is None or not writes:
             return
         try:
-            self._postpone(parse_event(raw, self._environment), writes, queue)
+            if (event := parse_event(raw, self._environment)).postponed < MAX_POSTPONEMENTS:
+                self._postpone(event, writes, queue)
         except PublishError as error:
             logger.warning("%s", error)
 

@@ -154,6 +154,12 @@ class Clients:
                 self._paginators[key] = paginator
         return paginator
 
+    def list_known_regions(self, service: str) -> list[str]:
+        """Return the regions of the default region's partition in which botocore knows a service."""
+        partition = self.retrying_client(service).meta.partition
+        with self._lock:
+            return self._session.get_available_regions(service, partition)
+
     @property
     def region(self) -> str:
         """The default region: the argument, then the environment or profile, then us-east-1."""

@@ -11,6 +11,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
@@ -18,6 +19,8 @@ from driftwarden.resources.spec.children import Child, ChildCollection, Declared
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import SiblingLookup
+
+HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or an unknown value.")
 
 _GLOBALLY_NAMED: Final = ("AWS::IAM::", "AWS::Route53::", "AWS::S3::")
 _MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
@@ -184,14 +187,18 @@ def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
     return [record.physical_id.rpartition("|")[2]]
 
 
-def matches_values(declarations: Iterable[DeclaredBy], properties: Properties, child: Child) -> bool:
-    """Return whether a child has the `DeclaredBy.values` of `properties`. Hidden and omitted ones match."""
-    return all(
-        declared in (ABSENT, None, "") or is_hidden(declared) or str(declared).lower() == str(live).lower()
+def check_values(declarations: Iterable[DeclaredBy], properties: Properties, child: Child) -> Answer:
+    """Return whether a child has the `DeclaredBy.values` of `properties`. Omitted ones match."""
+    differing = [
+        declared
         for declaration in declarations
         if declaration.values
         for declared, live in declaration.values(properties, child)
-    )
+        if declared not in (ABSENT, None, "") and str(declared).lower() != str(live).lower()
+    ]
+    if not differing:
+        return YES
+    return HIDDEN_DECLARATION if all(map(is_hidden, differing)) else NO
 
 
 def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:
@@ -201,7 +208,7 @@ def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Chi
         return any(_is_same_policy(text, child) for text in values if "Statement" in text)
     # Request parameters are named like the properties, apart from their first letter.
     properties = {name[:1].upper() + name[1:]: value for name, value in request.items()}
-    if not (collection.describe or matches_values(collection.declared_by, properties, child)):
+    if not collection.describe and check_values(collection.declared_by, properties, child).is_no:
         return False
     identity = collection.identify(child)
     if not identity or values.issuperset(identity.split(":")):

@@ -15,7 +15,8 @@ from driftwarden.resources.spec.sdk_calls import get_lookup_type
 class ComparisonContext:
     """The stack, account and region of the resources being compared.
 
-    `siblings` maps logical ids to all resources of the stack, including the one being compared.
+    `siblings` maps logical ids to all resources of the stack, including the one being compared. Failed
+    resources explain no live value, so `by_type` omits them.
     """
 
     region: str
@@ -30,7 +31,8 @@ class ComparisonContext:
     def __post_init__(self) -> None:
         by_type: dict[str, list[ResourceState]] = {}
         for record in self.siblings.values():
-            by_type.setdefault(get_lookup_type(record), []).append(record)
+            if record.is_deployed.is_yes:
+                by_type.setdefault(get_lookup_type(record), []).append(record)
         object.__setattr__(self, "by_type", by_type)
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:

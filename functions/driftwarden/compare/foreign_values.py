@@ -2,46 +2,100 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.children import matches_values
+from driftwarden.compare.children import HIDDEN_DECLARATION, check_values
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.core.errors import StateError
-from driftwarden.core.model import UNKNOWN, ResourceState, StackRef
+from driftwarden.core.answer import NO, YES, Answer, combine_any
+from driftwarden.core.model import UNKNOWN, ForeignResource, ResourceState
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.spec.children import Child, ChildCollection
+from driftwarden.resources.spec.sdk_calls import get_lookup_type
 
 _POLICY_PROPERTIES: Final = ("PolicyDocument", "ResourcePolicy", "Policy")
 _ORIGIN_IDENTITY: Final = ":iam::cloudfront:user/"
 
 
-def matches_child(
+@dataclass(frozen=True, slots=True)
+class DeclarationLookup:
+    """Looks up the resources whose `is_deployed` has one value, in the scanned stack and in all others."""
+
+    context: ComparisonContext
+    is_deployed: Answer = YES
+
+    def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
+        records = iter_declarations(self.context, *type_names)
+        return (record for record in records if record.is_deployed == self.is_deployed)
+
+
+def iter_declarations(context: ComparisonContext, *type_names: str) -> Iterator[ResourceState]:
+    """Yield the resources of the given types in all stacks, including failed and unfinished ones."""
+    yield from context.find_by_type(*type_names)
+    failed = (record for record in context.siblings.values() if record.is_deployed.is_unknown)
+    yield from (record for record in failed if get_lookup_type(record) in type_names)
+    yield from context.other_stacks.find_by_type(*type_names)
+
+
+def check_candidates(
+    context: ComparisonContext, type_names: Sequence[str], may_declare: Callable[[ResourceState], bool]
+) -> Answer:
+    """Return whether a stack declares a value that no deployed resource is known to declare.
+
+    Args:
+        context: The scanned stack and the others.
+        type_names: The types that can declare the value.
+        may_declare: Whether a hidden, failed or unfinished resource could declare it.
+    """
+    answers = [
+        other.is_deployed if other.is_deployed.is_unknown else HIDDEN_DECLARATION
+        for other in iter_declarations(context, *type_names)
+        if is_being_removed(other) or may_declare(other)
+    ]
+    return combine_any([*answers, context.other_stacks.check_unread(*type_names)])
+
+
+def is_being_removed(record: ResourceState) -> bool:
+    """Return whether a running deployment's template lacks the resource, so its properties are unknown."""
+    return record.is_deployed.awaits_deployment and not record.properties
+
+
+def check_child(
     collection: ChildCollection, child: Child, owner: ResourceState, context: ComparisonContext
-) -> bool:
+) -> Answer:
     """Return whether a child has the policy and the `DeclaredBy.values` that its owner declares."""
     if "Statement" in child:
-        return matches_policy(owner, child, context)
+        return check_policy(owner, child, context)
     declarations = (item for item in collection.declared_by if item.resource_type == owner.resource_type)
-    return matches_values(declarations, owner.properties, child)
+    return _allow_for_deployment(check_values(declarations, owner.properties, child), owner, context)
 
 
-def matches_policy(owner: ResourceState, policy: Any, context: ComparisonContext) -> bool:
-    """Compare a live policy with a policy resource's document. Secret and unknown parts match anything."""
+def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) -> Answer:
+    """Return whether a policy resource declares a live policy. Unknown if that depends on a hidden part."""
     name = next((name for name in _POLICY_PROPERTIES if name in owner.properties), "")
     declared = try_parse_json(owner.properties.get(name))
-    if not is_policy(declared):
-        return True
-    live = _normalize(try_parse_json(policy), is_declared=False)
-    record, expected = apply_controllers(
-        owner, {name: _normalize(declared, is_declared=True)}, {name: live}, context
-    )
-    differ = ResourceDiffer.from_record(record, expected, context)
-    return differ.matches_template(differ.root.get_child(name), expected[name], live)
+    answer = HIDDEN_DECLARATION if is_hidden(declared) else YES
+    if is_policy(declared):
+        live = _normalize(try_parse_json(policy), is_declared=False)
+        record, expected = apply_controllers(
+            owner, {name: _normalize(declared, is_declared=True)}, {name: live}, context
+        )
+        differ = ResourceDiffer.from_record(record, expected, context)
+        answer = answer if differ.matches_template(differ.root.get_child(name), expected[name], live) else NO
+    return _allow_for_deployment(answer, owner, context)
+
+
+def _allow_for_deployment(answer: Answer, owner: ResourceState, context: ComparisonContext) -> Answer:
+    if owner.is_deployed.is_unknown:
+        return owner.is_deployed
+    if answer.is_no and isinstance(owner, ForeignResource):
+        return context.other_stacks.check_changing(owner.stack)
+    return answer
 
 
 def _normalize(value: Any, *, is_declared: bool) -> Any:
@@ -55,12 +109,3 @@ def _normalize(value: Any, *, is_declared: bool) -> Any:
     if len(value) == 1 and (is_identity or "CanonicalUser" in value):
         return {"CanonicalUser": "any"}
     return {key: _normalize(item, is_declared=is_declared) for key, item in value.items()}
-
-
-def is_deploying(stack: StackRef, context: ComparisonContext) -> bool:
-    """Return whether a running deployment can explain a value that differs from the stack's declaration."""
-    try:
-        deploying = context.other_stacks.list_deploying()
-    except StateError:
-        return False  # Report the difference if in doubt.
-    return any(stack == other or stack.is_nested_in(other) for other in deploying)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
@@ -11,15 +12,15 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.context import ComparisonResult
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import replace_element
-from driftwarden.compare.foreign_values import is_deploying, matches_policy
+from driftwarden.compare.foreign_values import check_candidates, check_policy, iter_declarations
 from driftwarden.compare.siblings.other_stacks import list_shared_properties
 from driftwarden.compare.siblings.owned import has_policy_resource
+from driftwarden.core.answer import YES, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ABSENT, ForeignResource, Properties, ResourceState, StackRef
-from driftwarden.core.unknown_values import has_masked
+from driftwarden.core.unknown_values import has_masked, is_hidden
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.spec.siblings import ChainedLookup
 
 _TARGET_PROPERTIES: Final = frozenset({"Groups", "Roles", "Users"})
 """An AWS::IAM::Policy's physical id is its name, which is unique only per principal."""
@@ -31,7 +32,7 @@ def apply_ownership(
     result: ComparisonResult,
     compare_again: Callable[[Properties, Properties], ComparisonResult],
 ) -> ComparisonResult:
-    """Drop the changes that other stacks declare, and flag those with conflicting or unverified owners.
+    """Drop the changes that other stacks declare, and flag those with conflicting or unknown owners.
 
     Other stacks are read only if one of them could explain a change. `compare_again` compares a baseline with
     live properties, regardless of other stacks.
@@ -91,24 +92,24 @@ def describe_owners(differ: ResourceDiffer, difference: Difference) -> str:
 
 
 def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Difference:
-    """Set `owner_stack` if another stack declares the differing list element with another value."""
-    shared = list_shared_properties(differ, [difference.path]) if difference.parent else ()
-    owners = _format_stacks(ref for item in shared for ref in item.list_contradicted(difference.live))
-    if owners := owners or difference.owner_stack:
-        return replace(
-            difference,
-            owner_stack=owners,
-            ownership_unverified=False,
-            hides_values=has_secret_declaration(differ, difference),
-        )
+    """Narrow the ownership of a list to one differing element, and mask another stack's secrets."""
+    for shared in list_shared_properties(differ, [difference.path]) if difference.parent else ():
+        if owners := shared.find_policy_resources(difference.live):
+            if not (answer := shared.check_policy_owners(difference.live)).is_yes:
+                difference = replace(difference, owner_stack=_format_stacks(owners), is_foreign=answer)
+        elif difference.is_foreign.is_unknown and shared.prop.path == difference.path[:-1]:
+            difference = replace(difference, is_foreign=shared.check_value([difference.live]))
+    if difference.owner_stack or difference.is_foreign.is_unknown:
+        return replace(difference, hides_values=has_secret_declaration(differ, difference))
     return difference
 
 
 def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bool:
     """Return whether another stack built the live policy from a secret, which this scan cannot redact."""
-    owners: list[ResourceState] = [*_find_policy_resources(differ, difference.live)]
+    owners = _find_policy_resources(differ, difference.live)
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.find_policy_resources(difference.live).values()
+        owners += shared.find_undeployed_owners(difference.live) if difference.is_foreign.is_unknown else ()
     return any(has_masked(owner.properties) for owner in owners)
 
 
@@ -117,14 +118,18 @@ def _annotate(
 ) -> Difference:
     if conflict := _describe_conflict(differ, str(change.path[0]), live):
         return replace(change, conflicting_stacks=conflict)
-    if _is_account_wide(differ) or (undeclared and is_policy(try_parse_json(change.live))):
-        unverified = _has_policy_with_unknown_target(differ) or differ.context.other_stacks.describe_failure()
-        owners = _format_stacks(
-            other.stack for other in _find_policy_resources(differ, change.live) if undeclared
-        )
-        return replace(change, ownership_unverified=bool(unverified), owner_stack=owners)
-    shared = list_shared_properties(differ, [change.path])
-    return replace(change, ownership_unverified=any(s.is_unverified(differ.baseline, live) for s in shared))
+    context = differ.context
+    if undeclared and is_policy(try_parse_json(change.live)):
+        if owners := _list_deployed_owners(differ, change.live):
+            answer = combine_any(check_policy(other, change.live, context) for other in owners)
+            return replace(change, is_foreign=answer, owner_stack=_format_stacks(o.stack for o in owners))
+        answer = check_candidates(context, _list_policy_types(differ), partial(_may_attach_policy, differ))
+    elif _is_account_wide(differ):
+        answer = context.other_stacks.check_unread(differ.record.resource_type)
+    else:
+        shared = list_shared_properties(differ, [change.path])
+        answer = combine_any(item.check_additions(differ.baseline, live) for item in shared)
+    return replace(change, is_foreign=answer)
 
 
 def _describe_conflict(differ: ResourceDiffer, name: str, live: Properties) -> str:
@@ -146,28 +151,34 @@ def _list_policy_types(differ: ResourceDiffer) -> tuple[str, ...]:
     return f"{name}Policy", f"{name}InlinePolicy", f"{name.rpartition('::')[0]}::ResourcePolicy"
 
 
-def _find_policy_resources(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:
-    """Return the resources of other stacks that attach a policy to this resource, if `value` is one."""
+def _find_policy_resources(differ: ResourceDiffer, value: Any) -> list[ResourceState]:
+    """Return the resources that attach a policy to this resource or tried to, if `value` is a policy."""
     if not is_policy(try_parse_json(value)):
         return []
-    return [
-        other
-        for other in differ.context.other_stacks.find_by_type(*_list_policy_types(differ))
-        if has_policy_resource(differ.record, replace(differ.context, siblings={"": other}))
-    ]
+    others = iter_declarations(differ.context, *_list_policy_types(differ))
+    return [other for other in others if _attaches_policy(differ, other)]
+
+
+def _attaches_policy(differ: ResourceDiffer, other: ResourceState) -> bool:
+    stack = replace(differ.context, siblings={"": replace(other, is_deployed=YES)})
+    return has_policy_resource(differ.record, stack)
+
+
+def _may_attach_policy(differ: ResourceDiffer, other: ResourceState) -> bool:
+    if other.is_deployed.is_yes:
+        return bool(other.id_error)
+    targets = [value for value in other.properties.values() if not is_policy(try_parse_json(value))]
+    return is_hidden(targets) or _attaches_policy(differ, other)
+
+
+def _list_deployed_owners(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:
+    others = _find_policy_resources(differ, value)
+    return [other for other in others if isinstance(other, ForeignResource) and other.is_deployed.is_yes]
 
 
 def _list_policy_owners(differ: ResourceDiffer, value: Any) -> list[StackRef]:
-    return [
-        other.stack
-        for other in _find_policy_resources(differ, value)
-        if matches_policy(other, value, differ.context) or is_deploying(other.stack, differ.context)
-    ]
-
-
-def _has_policy_with_unknown_target(differ: ResourceDiffer) -> bool:
-    stacks = ChainedLookup(differ.context, differ.context.other_stacks)
-    return any(other.id_error for other in stacks.find_by_type(*_list_policy_types(differ)))
+    owners = _list_deployed_owners(differ, value)
+    return [other.stack for other in owners if check_policy(other, value, differ.context).is_yes]
 
 
 def _format_stacks(refs: Iterable[StackRef]) -> str:

@@ -16,6 +16,7 @@ from driftwarden.compare.explain import Decision
 from driftwarden.compare.ownership import add_element_owner, describe_owners, has_secret_declaration
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.undeclared import UndeclaredFinder
+from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
@@ -112,7 +113,7 @@ class _Splitter:
                     live=after,
                     kind=kind,
                     parent=whole,
-                    ownership_unverified=whole.ownership_unverified and before is ABSENT,
+                    is_foreign=whole.is_foreign if before is ABSENT else NO,
                 )
 
     def _drop_equivalent(self, expected: dict[str, Any], live: dict[str, Any]) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from driftwarden.core.answer import NO, Answer
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Path, Severity
 from driftwarden.core.redacted import NO_PATH, RedactedPath
@@ -20,9 +21,9 @@ class Difference:
         live: The value in AWS, or ABSENT.
         parent: For an element, the difference of the whole list, tag map or undeclared map.
         printed_path: The path of its finding. Set with `severity` after all resources are read.
-        ownership_unverified: Other stacks could not be checked, so one of them may declare the live value.
+        is_foreign: Whether another stack declares the live value. If yes, `suppression` is set instead.
         conflicting_stacks: Names the other stacks that declare the live value of an account-wide setting.
-        owner_stack: Names another stack that declares the item with a different value. No revert writes it.
+        owner_stack: Names another stack that declares the item, but not its live value. No revert writes it.
         hides_values: The values contain another stack's secret, so the finding shows only masks.
     """
 
@@ -38,7 +39,7 @@ class Difference:
     revertible: bool = True
     since: str = ""
     seen_as_drift: bool = False
-    ownership_unverified: bool = False
+    is_foreign: Answer = NO
     conflicting_stacks: str = ""
     owner_stack: str = ""
     hides_values: bool = False

@@ -77,6 +77,7 @@ class Finding:
         revertible: False if the expected value is known only from a snapshot, or the resource was deleted.
         since: When the snapshot that supplies the expected value was taken (ISO 8601, UTC).
         seen_as_drift: For a template mismatch, whether a scan reported it before a deploy captured it.
+        awaits_deployment: Whether another stack's running deployment may explain it.
         status: Its age and attribution. Set when a scanner publishes the report.
     """
 
@@ -92,6 +93,7 @@ class Finding:
     revertible: bool = True
     since: str = ""
     seen_as_drift: bool = False
+    awaits_deployment: bool = False
     status: FindingStatus | None = None
 
 

@@ -8,6 +8,7 @@ from datetime import datetime
 from enum import Enum, StrEnum
 from typing import Any, Final, Literal, TypeAlias
 
+from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.severity import Severity as Severity  # noqa: PLC0414 - part of the model
 from driftwarden.core.severity import SeverityLevel as SeverityLevel  # noqa: PLC0414
 from driftwarden.core.stacks import SourceKind as SourceKind  # noqa: PLC0414
@@ -118,6 +119,8 @@ class ResourceState:
         resolved_at: The earliest time at which CloudFormation can have resolved its dynamic references.
         has_lossy_text: Whether a `?` in `properties` can stand for a non-ASCII character.
         no_echo_patterns: The texts at `no_echo_leaves`, with a reference in place of each secret part.
+        is_deployed: Unknown if the resource failed, or another stack's deployment may still change it. It
+            then explains no live value.
         is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
     """
 
@@ -144,6 +147,7 @@ class ResourceState:
     resolved_at: datetime | None = None
     has_lossy_text: bool = False
     no_echo_patterns: tuple[str, ...] = field(default=(), repr=False)
+    is_deployed: Answer = YES
     is_retained: bool = False
 
     @property
@@ -169,13 +173,16 @@ class OtherStacks:
         """Yield the resources of the given types in the same region, or in any region for global types."""
         return iter(())
 
-    def describe_failure(self) -> str:
-        """Return why some stacks could not be checked, or "" if `find_by_type` is complete."""
-        return ""
+    def check_unread(self, *type_names: str) -> Answer:
+        """Return whether a stack declares a resource of these types that `find_by_type` does not yield.
 
-    def list_deploying(self) -> tuple[StackRef, ...]:
-        """Return the other stacks that are being deployed. Raises StateError if a lock is unreadable."""
-        return ()
+        That is unknown if a stack is unreadable, or while cdkd deploys one: it records a resource afterwards.
+        """
+        return NO
+
+    def check_changing(self, stack: StackRef) -> Answer:
+        """Return whether a stack's resources differ from their declarations because of a deployment."""
+        return NO
 
 
 NO_OTHER_STACKS: Final = OtherStacks()

@@ -16,7 +16,7 @@ from urllib3.exceptions import HTTPError
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import find_declarations
 from driftwarden.compare.elements import get_element, replace_element
-from driftwarden.compare.foreign_values import matches_child
+from driftwarden.compare.foreign_values import check_child
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
@@ -105,7 +105,7 @@ class AdoptionChecker:
             (owner,) = find_declarations(collection, [child], result.record, self._written, context.region)
             if owner is None:
                 return None
-            return not has_unknown(owner.properties) and matches_child(collection, child, owner, context)
+            return not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes
         values = result.resolved_baseline.values
         for item in find_differences(result.record, values, result.live, context, include_foreign=True):
             is_declared = item.suppression and item.suppression.kind is SuppressionKind.OTHER_STACK

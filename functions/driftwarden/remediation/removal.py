@@ -61,7 +61,7 @@ Source: the CloudWatch Logs, CloudTrail and Config user guides.
 
 _UNKNOWN_ACCEPTANCES_REASON: Final = "the accepted values could not be loaded, and this may be one of them"
 
-OTHER_OWNER_REASON: Final = "stack {} declares it with another value; revert that stack"
+OTHER_OWNER_REASON: Final = "stack {} declares it; revert that stack"
 
 _REMOVAL_VERBS: Final = ("Delete", "Detach", "Disassociate", "Remove", "Revoke")
 

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import (
     DriftwardenError,
@@ -19,7 +18,6 @@ from driftwarden.core.errors import (
     UpdateNotSupported,
     log_internal_error,
 )
-from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     DeletedResource,
@@ -29,7 +27,6 @@ from driftwarden.core.model import (
     Path,
     Properties,
     ResourceState,
-    StackRef,
 )
 from driftwarden.remediation.child_removal import ChildRemover, RemovalClientFactory, select_removals
 from driftwarden.remediation.dependents import CompleteUpdate, add_dependents
@@ -45,7 +42,6 @@ from driftwarden.remediation.revert_jobs import (
     RevertJob,
     RevertResult,
 )
-from driftwarden.remediation.safeguards import may_belong_to_stack
 from driftwarden.remediation.scope import find_plan_mismatch
 from driftwarden.remediation.snapshot_values import is_from_snapshot
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
@@ -61,9 +57,6 @@ from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock
 
 log = logging.getLogger(__name__)
-
-_CROSS_REGION_TYPES: Final = ("AWS::EC2::VPC", "AWS::IAM::", "AWS::Route53::", "AWS::S3::", "AWS::SNS::")
-"""Prefixes of the types to which a stack in another region can attach something."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,16 +100,10 @@ class RevertWorker:
 
     def _revert_owned(self, job: RevertJob) -> RevertResult:
         """Check ownership again, because the stack lock does not stop other stacks from deploying."""
-        others = self.refresh_other_stacks()
-        # Checked before the declarations are read, because a deploy records them before it ends.
-        deploying = (
-            others.list_deploying() if job.removal or get_type_rules(job.resource_type).owned_by else ()
-        )
-        context = replace(self.scanner.context, other_stacks=others)
-        worker = replace(self, scanner=replace(self.scanner, context=context))
-        return worker._revert_resource(job, deploying)
+        context = replace(self.scanner.context, other_stacks=self.refresh_other_stacks())
+        return replace(self, scanner=replace(self.scanner, context=context))._revert_resource(job)
 
-    def _revert_resource(self, job: RevertJob, deploying: Sequence[StackRef]) -> RevertResult:
+    def _revert_resource(self, job: RevertJob) -> RevertResult:
         record = self.scanner.state.records.get(job.logical_id)
         if record is None:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the state")
@@ -132,7 +119,7 @@ class RevertWorker:
                 if status is RevertStatus.CHANGED
                 else scanned.resource.reason or "it could not be read",
             )
-        withheld = _find_withheld(job, scanned, deploying)
+        withheld = _find_withheld(job, scanned)
         job = replace(job, paths=job.paths - withheld.keys())
         result = self._apply(job, scanned) if job.paths else job.build_result(RevertStatus.UNRESOLVABLE)
         if result.status.is_applied:
@@ -327,19 +314,13 @@ _STATUS_BY_REFUSAL: Final = {
 """The status of a planned step that is refused at execution time."""
 
 
-def _find_withheld(
-    job: RevertJob, scanned: ResourceScanResult, deploying: Sequence[StackRef]
-) -> dict[Path, str]:
-    """Return a reason for each selected item that a running deploy may have created but not yet recorded."""
-    region = scanned.read_context.region if scanned.read_context else ""
-    owners = [
-        ref for ref in deploying if ref.region == region or job.resource_type.startswith(_CROSS_REGION_TYPES)
-    ]
+def _find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[Path, str]:
+    """Return a reason for each selected item that a running deployment may declare."""
     return {
-        item.printed_path: f"{format_path(item.printed_path)} was kept, because stack "
-        f"{format_stack_name(owners[0])} is being deployed and may own it; retry when that has finished"
+        item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deployment may "
+        f"declare it; retry afterwards. {item.is_foreign.reason}"
         for item in scanned.differences
-        if owners and item.printed_path in job.paths and may_belong_to_stack(item, job.resource_type)
+        if item.is_foreign.awaits_deployment and item.printed_path in job.paths
     }
 
 

@@ -98,7 +98,8 @@ class SafeguardFinder:
         live, expected = ([*_iter_fields(side, name)] for side in (difference.live, difference.expected))
         if _loses_denial(difference.live, difference.expected) or _loses(_DENIAL, live, expected):
             yield _DENIES
-        if difference.ownership_unverified:
+        # While a deployment may declare the value, the revert keeps it even if it is selected.
+        if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
             yield _UNVERIFIED
         if difference.kind is Kind.ADDITION:
             yield from self._check_child(difference)
@@ -180,15 +181,6 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
     return bool(
         {*iter_strings(difference.live)} - {"", *shown, *finding.path, *iter_strings(written), *referenced}
     )
-
-
-def may_belong_to_stack(difference: Difference, resource_type: str) -> bool:
-    """Return whether undoing a difference takes away something that another stack could have attached."""
-    prop = get_property(resource_type, difference.path[:1])
-    is_shared = any(path[0] == prop.name for path in prop.rules.owned_by)
-    is_extra = difference.live is not ABSENT and (difference.expected is ABSENT or not difference.parent)
-    is_added_policy = difference.kind is Kind.UNDECLARED and bool(extract_statements(difference.live))
-    return difference.kind is Kind.ADDITION or is_added_policy or (is_shared and is_extra)
 
 
 def _list_denials(value: Any) -> list[Mapping[str, Any]]:

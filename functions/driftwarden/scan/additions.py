@@ -6,11 +6,22 @@ import logging
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.children import find_declarations, find_uncertain, matches_accepted
-from driftwarden.compare.foreign_values import is_deploying, matches_child
+from driftwarden.compare.children import (
+    HIDDEN_DECLARATION,
+    find_declarations,
+    find_uncertain,
+    matches_accepted,
+)
+from driftwarden.compare.foreign_values import (
+    DeclarationLookup,
+    check_child,
+    is_being_removed,
+    iter_declarations,
+)
+from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.findings import (
@@ -36,7 +47,8 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.children import Child, ChildCollection
-from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.scan.expected import build_accepted_difference
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.secrets import ResolvedBaseline, build_finding
@@ -64,6 +76,13 @@ class Addition:
     child: Child | None = field(default=None, repr=False)
 
 
+class _Candidate(NamedTuple):
+    """Whether a stack declares a child that has no known owner, and whether it may do so with a secret."""
+
+    answer: Answer
+    has_secret: bool = False
+
+
 class AdditionScan:
     """The additions to one parent. Contains secrets: never store it.
 
@@ -80,7 +99,7 @@ class AdditionScan:
         self.additions: dict[Path, Addition] = {}
         self.failures: dict[str, str] = {}
         self.foreign: list[Difference] = []
-        self._contradicted: dict[tuple[str, str], ForeignResource] = {}
+        self._owners: dict[tuple[str, str], tuple[ForeignResource, Answer]] = {}
         self._skipped: list[Gap] = []
         self._severities: dict[Severity, Severity] = {}  # Shared by thousands of children, to save memory.
         self._baseline = baseline
@@ -140,7 +159,7 @@ class AdditionScan:
     def _compare(self, collection: ChildCollection) -> Iterator[Addition]:
         listed = self.read.list_children(collection)
         children = self._exclude_declared(collection, listed, self._context)
-        children = self._exclude_declared(collection, children, self._context.other_stacks)
+        children = self._exclude_declared(collection, children, DeclarationLookup(self._context))
         accepted = {
             item.path: item
             for item in self.read.record.acceptances
@@ -150,7 +169,7 @@ class AdditionScan:
             reason = f"the details of only {_MAX_DESCRIBED} of {len(children):,} additions were read"
             self._skipped.append(Gap(path=(collection.name,), cause=GapCause.UNRETURNED, reason=reason))
         new_first = sorted(self._assign_paths(collection, children), key=lambda entry: entry[0] in accepted)
-        unverified = self._find_unverified(collection, [child for _, child in new_first])
+        candidates = self._check_candidates(collection, [child for _, child in new_first])
         for index, (path, child) in enumerate(new_first):
             is_skipped = collection.describe and index >= _MAX_DESCRIBED
             described = None if is_skipped else self._describe(collection, child)
@@ -159,13 +178,16 @@ class AdditionScan:
                 live=_get_definition(collection, described or child),
                 kind=Kind.ADDITION,
                 severity=self._classify(collection, described or child),
-                ownership_unverified=unverified[index],
+                is_foreign=candidates[index].answer,
+                hides_values=candidates[index].has_secret,
             )
             if path in accepted:
                 difference = self._compare_accepted(difference, accepted[path], is_complete=bool(described))
-            if owner := self._contradicted.get((collection.name, collection.identify(child))):
+            if (key := (collection.name, collection.identify(child))) in self._owners:
+                owner, answer = self._owners[key]
                 difference = replace(
                     difference,
+                    is_foreign=answer,
                     owner_stack=format_stack_name(owner.stack),
                     hides_values=has_masked(owner.properties),
                 )
@@ -206,27 +228,41 @@ class AdditionScan:
         for child, owner in zip(children, owners, strict=True):
             if owner is None:
                 remaining.append(child)
-            elif isinstance(owner, ForeignResource) and self._is_as_declared(collection, child, owner):
-                self.foreign.append(self._build_foreign(collection, child, owner))
             elif isinstance(owner, ForeignResource):
-                self._contradicted[collection.name, collection.identify(child)] = owner
-                remaining.append(child)
+                has_values = any(declaration.values for declaration in collection.declared_by)
+                described = self._describe(collection, child) if has_values else child
+                if described is None:
+                    continue  # The collection is reported as not compared.
+                if (answer := check_child(collection, described, owner, self._context)).is_yes:
+                    self.foreign.append(self._build_foreign(collection, child, owner))
+                else:
+                    self._owners[collection.name, collection.identify(child)] = owner, answer
+                    remaining.append(child)
         return remaining
 
-    def _is_as_declared(self, collection: ChildCollection, child: Child, owner: ForeignResource) -> bool:
-        has_values = any(declaration.values for declaration in collection.declared_by)
-        described = self._describe(collection, child) if has_values else child
-        if described is None:
-            return True  # The collection is reported as not compared.
-        return matches_child(collection, described, owner, self._context) or is_deploying(
-            owner.stack, self._context
+    def _check_candidates(self, collection: ChildCollection, children: Sequence[Child]) -> list[_Candidate]:
+        """Check the stacks that are unreadable, and the resources that are hidden, failed or unfinished."""
+        if not children:
+            return []
+        context, parent, region = self._context, self.read.record, self.read.region
+        types = [declaration.resource_type for declaration in collection.declared_by]
+        others = list(iter_declarations(context, *types, *([SDK_CALL_TYPE] if collection.created_by else ())))
+        removed = [other.is_deployed for other in others if is_being_removed(other)]
+        found = [_Candidate(combine_any([*removed, context.other_stacks.check_unread(*types)]))] * len(
+            children
         )
-
-    def _find_unverified(self, collection: ChildCollection, children: Sequence[Child]) -> list[bool]:
-        if not children or self._context.other_stacks.describe_failure():
-            return [True] * len(children)
-        stacks = ChainedLookup(self._context, self._context.other_stacks)
-        return find_uncertain(collection, children, self.read.record, stacks, self.read.region)
+        for is_deployed in dict.fromkeys(other.is_deployed for other in others):
+            lookup = DeclarationLookup(context, is_deployed)
+            answer = is_deployed if is_deployed.is_unknown else HIDDEN_DECLARATION
+            owners = find_declarations(collection, children, parent, lookup, region)
+            for index, is_uncertain in enumerate(
+                find_uncertain(collection, children, parent, lookup, region)
+            ):
+                owner = owners[index] if is_deployed.is_unknown else None
+                if owner or is_uncertain:
+                    has_secret = found[index].has_secret or bool(owner and has_masked(owner.properties))
+                    found[index] = _Candidate(combine_any([found[index].answer, answer]), has_secret)
+        return found
 
     def _build_foreign(self, collection: ChildCollection, child: Child, owner: ForeignResource) -> Difference:
         ((path, _),) = self._assign_paths(collection, [child])

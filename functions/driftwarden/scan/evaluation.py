@@ -9,6 +9,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
+from itertools import groupby
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from driftwarden.core.difference import Difference
@@ -80,10 +82,11 @@ class StackEvaluator:
         for name, item in found:
             if item.conflicting_stacks:
                 yield f"{name}:{format_path(item.printed_path)}: {describe_ownership(item)}"
-        if names := sorted({name for name, item in found if item.ownership_unverified}):
-            cause = self._scanner.state.other_stacks.describe_failure()
-            cause = cause or "A declaration contains a secret or an unknown value."
-            yield f"ownership could not be checked for {', '.join(names)}. {cause}"
+        unknown = sorted(
+            {(item.is_foreign.reason, name) for name, item in found if item.is_foreign.is_unknown}
+        )
+        for reason, entries in groupby(unknown, itemgetter(0)):
+            yield f"ownership could not be checked for {', '.join(name for _, name in entries)}. {reason}"
 
     @cached_property
     def _classifier(self) -> StackClassifier:
@@ -123,8 +126,9 @@ def describe_ownership(difference: Difference) -> str:
     """Return how other stacks are involved in a difference, or ""."""
     if difference.conflicting_stacks:
         return f"conflict with stack {difference.conflicting_stacks}, which declares the live value"
+    # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
+    if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
+        return "ownership could not be checked, so another stack may declare it"
     if difference.owner_stack:
         return f"stack {difference.owner_stack} declares it with another value; revert it there"
-    if difference.ownership_unverified:
-        return "ownership could not be checked, so another stack may declare it"
     return ""

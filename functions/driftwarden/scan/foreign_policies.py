@@ -10,9 +10,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.foreign_values import is_deploying, matches_policy
+from driftwarden.compare.foreign_values import check_policy
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, GapCause, SuppressionKind
+from driftwarden.core.findings import Gap, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.scan.read.context import ReadAccess
 
@@ -23,7 +23,7 @@ _DOCUMENT: Final = "PolicyDocument"
 def check_foreign_policies(
     differences: list[Difference], access: ReadAccess, context: ComparisonContext
 ) -> tuple[list[Difference], list[Gap]]:
-    """End the suppression of each attached policy whose document differs from its stack's declaration.
+    """End the suppression of each attached policy whose document is not known to be as its stack declares.
 
     Returns:
         The differences in order, and a gap for each document that could not be read.
@@ -38,7 +38,7 @@ def check_foreign_policies(
                 "that needs iam:GetPolicy and iam:GetPolicyVersion"
             )
             checked.append(item)
-            gaps.append(Gap(path=item.path, cause=GapCause.UNRETURNED, reason=reason))
+            gaps.append(Gap(path=item.path, reason=reason, fixable=True))
     return checked, gaps
 
 
@@ -56,15 +56,18 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
         "DefaultVersionId"
     ]
     document = access.request("iam", "GetPolicyVersion", request, access.region)["PolicyVersion"]["Document"]
-    if matches_policy(owner, document, context) or is_deploying(owner.stack, context):
+    if (answer := check_policy(owner, document, context)).is_yes:
         return item
     # Imported lazily because most scans find no drift.
     from driftwarden.compare.severity.classify import classify_change
 
-    edit = Difference(path=(_DOCUMENT,), expected=try_parse_json(owner.properties[_DOCUMENT]), live=document)
+    edit = Difference(
+        path=(_DOCUMENT,), expected=try_parse_json(owner.properties.get(_DOCUMENT)), live=document
+    )
     return replace(
         item,
         suppression=None,
+        is_foreign=answer,
         owner_stack=format_stack_name(owner.stack),
         severity=classify_change(edit, _TYPE),
     )

@@ -62,6 +62,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         revertible=difference.revertible,
         since=difference.since,
         seen_as_drift=difference.seen_as_drift,
+        awaits_deployment=difference.is_foreign.awaits_deployment,
     )
 
 

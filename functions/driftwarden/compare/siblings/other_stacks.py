@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
+from itertools import filterfalse
 from typing import Any
 
 from driftwarden.compare.absence import is_unset
@@ -16,10 +17,11 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.children import list_parent_names
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.foreign_values import is_deploying, matches_policy
+from driftwarden.compare.foreign_values import check_candidates, check_policy, iter_declarations
 from driftwarden.compare.rules import PropertyContext, get_type_rules
 from driftwarden.compare.siblings.owned import remove_sibling_values
 from driftwarden.compare.template import mark_unknown_values
+from driftwarden.core.answer import NO, YES, Answer, combine_any
 from driftwarden.core.model import (
     ABSENT,
     NO_OTHER_STACKS,
@@ -34,15 +36,15 @@ from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import parse_resource_name
-from driftwarden.resources.spec.siblings import ChainedLookup, MatchByField, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.siblings import MatchByField, MatchOne, SiblingLookup, list_or_empty
 
 
 def group_by_stack(
-    context: ComparisonContext, type_names: Iterable[str]
+    context: ComparisonContext, resources: Iterable[ForeignResource]
 ) -> dict[StackRef, ComparisonContext]:
-    """Return a context for each other stack that has resources of these types, with only those resources."""
+    """Return a context for each stack of the given resources, with only those resources."""
     records: defaultdict[StackRef, dict[str, ResourceState]] = defaultdict(dict)
-    for resource in context.other_stacks.find_by_type(*type_names):
+    for resource in resources:
         records[resource.stack][resource.logical_id] = resource
     return {
         ref: replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
@@ -117,11 +119,18 @@ class SharedProperty:
 
     @cached_property
     def _stacks(self) -> dict[StackRef, ComparisonContext]:
+        context = self._differ.context
+        certain = filterfalse(self._is_guessed, context.other_stacks.find_by_type(*self.owner_types))
         return {
             ref: stack
-            for ref, stack in group_by_stack(self._differ.context, self.owner_types).items()
+            for ref, stack in group_by_stack(context, certain).items()
             if len(self._find_declarations(stack)) > self._unconditional_count
         }
+
+    def _is_guessed(self, other: ResourceState) -> bool:
+        """Return whether an unknown part of a declaration would match any value."""
+        declarations = self._find_declarations(self._isolate(other)) if is_hidden(other.properties) else ()
+        return any(isinstance(declaration, MatchOne) for declaration in declarations)
 
     def list_owners(self, live: Properties) -> list[StackRef]:
         """Return the other stacks that declare a part of the live value."""
@@ -138,7 +147,7 @@ class SharedProperty:
             return baseline, self._set(live, self._strip(aws, state, stacks))
         own_state, own_live = (self._strip(value, self._declared, stacks) for value in (state, aws))
         for item in list_or_empty(aws):
-            if item not in list_or_empty(own_live) and self.list_contradicted(item):
+            if item not in list_or_empty(own_live) and self._is_unexplained_policy(item):
                 own_live = [*own_live, item]
                 # The edited value may have been accepted.
                 own_state = [*own_state, item] if item in list_or_empty(state) else own_state
@@ -153,14 +162,13 @@ class SharedProperty:
             if isinstance(declaration, MatchByField) and declaration.policy_resource and declaration(element)
         }
 
-    def list_contradicted(self, element: Any) -> list[StackRef]:
-        """Return the stacks that declare an element's name, unless one of them declares its value too."""
-        owners, context = self.find_policy_resources(element), self._differ.context
-        is_explained = any(
-            matches_policy(owner, element.get("PolicyDocument"), context) or is_deploying(ref, context)
-            for ref, owner in owners.items()
-        )
-        return [] if is_explained else list(owners)
+    def check_policy_owners(self, element: Any) -> Answer:
+        """Return whether one of `find_policy_resources` declares the element's document too."""
+        owners, context = self.find_policy_resources(element).values(), self._differ.context
+        return combine_any(check_policy(owner, element.get("PolicyDocument"), context) for owner in owners)
+
+    def _is_unexplained_policy(self, element: Any) -> bool:
+        return bool(self.find_policy_resources(element)) and not self.check_policy_owners(element).is_yes
 
     def preserve(self, desired: Properties, live: Properties) -> Properties:
         """Return `desired` with everything that other stacks declare exactly as it is in `live`."""
@@ -180,35 +188,44 @@ class SharedProperty:
         is_unchanged = len(merged) == len(aws) and all(item in aws for item in merged)
         return self._set(desired, self._get(live) if is_unchanged else merged)
 
-    def is_unverified(self, baseline: Properties, live: Properties) -> bool:
-        """Return whether there is an addition that an unreadable stack or hidden declaration may explain."""
+    def check_additions(self, baseline: Properties, live: Properties) -> Answer:
+        """Return whether a stack declares an addition that `exclude` left. The answer is never yes."""
         state, aws = self._get(baseline), self._get(live)
         own = self._strip(aws, self._declared, [self._differ.context])
         if isinstance(own, list):
             known = [*list_or_empty(state), *list_or_empty(self._declared)]
             matches = self._differ.matches_template
             if all(any(matches(self.prop.element, entry, item) for entry in known) for item in own):
-                return False
+                return NO
         elif own in (ABSENT, state) or is_unset(self._differ.values, self.prop, own):
-            return False
-        context = self._differ.context
-        candidates = ChainedLookup(context, context.other_stacks).find_by_type(*self.owner_types)
-        return any(self._may_declare(other, own) for other in candidates) or bool(
-            context.other_stacks.describe_failure()
-        )
+            return NO
+        return self.check_value(own)
 
-    def _may_declare(self, other: ResourceState, value: Any) -> bool:
-        """Return whether a resource would declare a part of `value` for some choice of its hidden values."""
-        if not is_hidden([other.properties, other.physical_id]):
+    def check_value(self, value: Any) -> Answer:
+        """Return whether a stack declares a part of an unexplained value. The answer is never yes."""
+        return check_candidates(self._differ.context, self.owner_types, partial(self._may_declare, value))
+
+    def find_undeployed_owners(self, element: Any) -> list[ResourceState]:
+        """Return the failed and unfinished resources that may declare an element."""
+        others = iter_declarations(self._differ.context, *self.owner_types)
+        return [r for r in others if r.is_deployed.is_unknown and self._may_declare([element], r)]
+
+    def _may_declare(self, value: Any, other: ResourceState) -> bool:
+        """Return whether a resource would declare a part of `value` once it is deployed and fully known."""
+        if other.is_deployed.is_yes and not is_hidden([other.properties, other.physical_id]):
             return False
         for properties in _iter_possible_properties(other.properties, self._differ.record.physical_id):
-            stack = replace(self._differ.context, siblings={"": replace(other, properties=properties)})
+            stack = self._isolate(replace(other, properties=properties))
             declarations = self._find_declarations(stack)
             if len(declarations) > self._unconditional_count and (
                 is_hidden(repr(declarations)) or self._strip(value, self._declared, [stack]) != value
             ):
                 return True
         return False
+
+    def _isolate(self, other: ResourceState) -> ComparisonContext:
+        """Return a stack with only this resource, as if it were deployed."""
+        return replace(self._differ.context, siblings={"": replace(other, is_deployed=YES)})
 
     def _find_declarations(self, stack: SiblingLookup) -> list[Any]:
         return list(self.prop.rules.owned_by[self.prop.pattern](self._differ.record, stack))

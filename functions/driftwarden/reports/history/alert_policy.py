@@ -30,6 +30,8 @@ REMINDER_INTERVALS: Final[ReminderIntervals] = {
 }
 MAX_DEFERRAL: Final = timedelta(hours=2)
 """Limits how long a stale deployment lock can delay alerts."""
+MAX_HOLD: Final = timedelta(hours=1)
+"""Limits how long another stack's deployment can delay the first alert of a finding that it may explain."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +42,7 @@ class AlertableChanges:
         raised: Findings whose severity increased.
         closed: Closed findings that subscribers may believe to be open.
         unchanged: Open findings that an alert would list, but that do not trigger one.
-        deferred: Findings deferred until the running deployment ends.
+        deferred: Findings deferred until a deployment of this or another stack ends.
         unscanned: Findings outside the scan's scope that are open, or whose end was not alerted yet.
     """
 
@@ -113,7 +115,10 @@ def find_alertable_changes(
             group = "unchanged"
         elif _is_suppressed(finding) and not is_reminder_due:
             group = "unchanged" if finding.is_open else "suppressed"
-        elif defer and interval and group != "unchanged" and finding.level is not SeverityLevel.CRITICAL:
+        elif interval and (
+            _is_held(finding, now)
+            or (defer and group != "unchanged" and finding.level is not SeverityLevel.CRITICAL)
+        ):
             group = "deferred"
         groups[group].append(finding)
     suppressed = groups.pop("suppressed", [])
@@ -135,7 +140,7 @@ def track_deferral(history: FindingHistory, changes: AlertableChanges, *, is_par
         is_partial: Whether only some resources were scanned. Such a scan never ends a deferral.
     """
     since = history.deferred_since
-    if changes.deferred:
+    if not all(_is_held(finding, history.updated_at) for finding in changes.deferred):
         since = since or history.updated_at
     elif not is_partial:
         since = None
@@ -215,6 +220,12 @@ def _find_difference(finding: TrackedFinding) -> str:
     if finding.level.rank < alerted.level.rank:
         return "raised"
     return "" if finding.digest == alerted.digest and not finding.unconfirmed_by else "changed"
+
+
+def _is_held(finding: TrackedFinding, now: str) -> bool:
+    """Return whether a finding's first alert waits for another stack's deployment."""
+    is_new = finding.is_open and finding.alerted is None
+    return is_new and finding.awaits_deployment and not has_elapsed(finding.first_seen, now, MAX_HOLD)
 
 
 def _is_suppressed(finding: TrackedFinding) -> bool:

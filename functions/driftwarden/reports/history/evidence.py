@@ -101,8 +101,9 @@ class ScanEvidence:
         if self.document.error or not self.document.covers(logical_id):
             return False
         if (resource := self._resources.get(logical_id)) is None:
-            is_scan_health = logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
-            return is_scan_health or NotComparedCause.UNREADABLE_MAP not in self._causes
+            # A stack without any resource does not show what became of those that it had.
+            is_listed = bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
+            return is_listed or self.document.destroyed or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
         is_read = resource.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)
         if not is_read or (path and overlaps(path, (gap.path for gap in resource.gaps))):
             return False
@@ -164,7 +165,7 @@ class ScanEvidence:
             return FindingState.RESOLVED
         now = self.get_expectation(finding.logical_id, parse_path(finding.path)) or Expectation()
         before = finding.expectation or now
-        if self.document.during_deployment and now != before:
+        if now != before and (self.document.during_deployment or self._has_changing_owner(finding)):
             # A running deployment saves incomplete states, and may still roll back.
             return FindingState.UNKNOWN
         if finding.logical_id not in self._resources:
@@ -204,7 +205,10 @@ class ScanEvidence:
         ):
             return FindingState.IGNORED
         if SuppressionKind.OTHER_STACK in suppressions:
-            return FindingState.DECLARED
+            is_redeclared = now.attachments != before.attachments
+            return self._check_declared(
+                finding, FindingState.OVERWRITTEN if is_redeclared else FindingState.RESOLVED
+            )
         return self._explain_deployment(finding, before, now)
 
     def _explain_deployment(
@@ -222,11 +226,20 @@ class ScanEvidence:
         is_updated = before.deployment not in ("", now.deployment)
         return FindingState.OVERWRITTEN if is_updated else FindingState.RESOLVED
 
-    def _check_declared(self, finding: TrackedFinding) -> FindingState:
-        """The live value matches a new declaration. That kept the edit only if the value is the same."""
+    def _has_changing_owner(self, finding: TrackedFinding) -> bool:
+        """Return whether a deployment is running in another stack that attaches to the finding's property."""
+        record, stacks = self.inputs.records.get(finding.logical_id), self.inputs.other_stacks
+        path = parse_path(finding.path)
+        owners = find_foreign_attachments(record, str(path[0]), stacks) if record and path else ()
+        return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
+
+    def _check_declared(
+        self, finding: TrackedFinding, otherwise: FindingState = FindingState.OVERWRITTEN
+    ) -> FindingState:
+        """The live value matches a declaration. That kept the edit only if the value is the same."""
         live = self.inputs.read_live_value(finding.logical_id, parse_path(finding.path))
         is_kept = live is UNKNOWN or digest_live_value(live) == finding.digest
-        return FindingState.DECLARED if is_kept else FindingState.OVERWRITTEN
+        return FindingState.DECLARED if is_kept else otherwise
 
     def _digest_deployment(self, record: ResourceState) -> str:
         if record.logical_id not in self._deployments:

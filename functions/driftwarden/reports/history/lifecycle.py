@@ -253,6 +253,7 @@ def _extract_findings(evidence: ScanEvidence) -> Iterator[TrackedFinding]:
             is_drift=counts_as_drift(finding, document.policy),
             expectation=evidence.get_expectation(finding.logical_id, finding.path),
             rule=finding.severity.rule,
+            awaits_deployment=finding.awaits_deployment,
             from_snapshot=finding.source is Source.SNAPSHOT,
         )
 

@@ -46,6 +46,7 @@ def track_notices(history: FindingHistory, evidence: ScanEvidence, *, was_destro
         pending += _iter_rule_changes(history.rules, rules)
     lasting = [notice for notice in reported if notice.kind in _LASTING_KINDS]
     unchecked = {resource.logical_id for resource in evidence.document.uncompared}
+    unchecked.update(f.logical_id for f in evidence.document.findings if f.awaits_deployment)
     lasting += (
         n
         for n in history.active_notices

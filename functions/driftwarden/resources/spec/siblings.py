@@ -102,6 +102,10 @@ class ChainedLookup:
         self._lookups = lookups
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
-        """Iterate over the resources of the given types."""
+        """Iterate over the resources of the given types, except those that failed or do not exist yet."""
         for lookup in self._lookups:
-            yield from lookup.find_by_type(*type_names)
+            for record in lookup.find_by_type(*type_names):
+                if record.is_deployed.is_yes or (
+                    record.is_deployed.awaits_deployment and not record.id_error
+                ):
+                    yield record

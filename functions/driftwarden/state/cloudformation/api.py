@@ -34,8 +34,8 @@ STACK_READ_ACTIONS: Final = (
     "cloudformation:ListStackResources",
 )
 """The IAM actions of `StackApi` that can be limited to stack ARNs."""
-STACK_LIST_ACTIONS: Final = ("cloudformation:ListExports", "cloudformation:ListStacks")
-"""The IAM actions of `StackApi` that have no resource-level permissions."""
+STACK_LIST_ACTIONS: Final = ("account:ListRegions", "cloudformation:ListExports", "cloudformation:ListStacks")
+"""The IAM actions that find the regions, exports and stacks. They cannot be limited to stack ARNs."""
 
 _DELETED: Final = "DELETE_COMPLETE"
 _NO_SUCH_STACK: Final = re.compile("does not exist|at 'stackName' failed to satisfy constraint")

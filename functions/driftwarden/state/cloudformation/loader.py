@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
+from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ResourceState, UnknownValue
 from driftwarden.core.property_paths import get_value
@@ -16,10 +18,12 @@ from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.contents import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
 from driftwarden.state.template.inputs import Lookups, StackInputs, ValueUnavailable
-from driftwarden.state.template.resolver import TemplateResolver
+from driftwarden.state.template.resolver import TemplateResolver, limit_recursion
 
 AttributeReader: TypeAlias = Callable[[str, ResourceState, str], Any]
 """Reads an attribute of a live resource, given (region, resource, name). Raises ValueUnavailable."""
+
+_WORD: Final = re.compile(r"[A-Za-z0-9]+")
 
 
 class StackLoader(Lookups):
@@ -57,6 +61,8 @@ class StackLoader(Lookups):
         }
         self.inputs = StackInputs.from_description(stack.item, ids, secret_parameters=secret_parameters)
         self.resolver = TemplateResolver(self._template, self.inputs, self)
+        if stack.is_stable and not self._rows and self._list_unlisted():
+            raise StateError(f"CloudFormation listed none of the resources of {stack.name}. Try again later.")
 
     def create_child(self, logical_id: str, child: StackDescription) -> StackLoader:
         """Return the loader of a nested stack. A NoEcho value stays secret there."""
@@ -75,6 +81,41 @@ class StackLoader(Lookups):
             if logical_ids is None or name in logical_ids
             if name in self._template.resources or not row["ResourceStatus"].startswith("DELETE_")
         }
+
+    def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
+        """Return those of the given resources that the running deployment changed, or may still change.
+
+        A resource has finished once everything that it refers to has. The others' status does not show
+        whether the template has changed them.
+        """
+        resources, rows = self._template.resources, self._rows
+        changing = {name for name, row in rows.items() if not is_stable_status(row["ResourceStatus"])}
+        changing.update(self._list_unlisted())
+        mentions = {name: set(_WORD.findall(str(item))) for name, item in resources.items()}
+        waiting = changing
+        while waiting := {n for n, words in mentions.items() if n not in changing and words & waiting}:
+            changing = changing | waiting
+        started = self._stack.updated_at
+        changing.update(n for n, row in rows.items() if row.get("LastUpdatedTimestamp", started) > started)
+        changing.update(rows.keys() - resources.keys())
+        return {
+            name: self.resolver.resolve_resource(name)
+            if name in resources
+            else self._load_record(name, rows[name])
+            for name in logical_ids
+            if name in changing
+        }
+
+    def _list_unlisted(self) -> list[str]:
+        """Return the resources that the template creates, but the resource list lacks."""
+        evaluate = self.resolver.evaluator.evaluate_condition
+        with limit_recursion():
+            return [
+                name
+                for name, item in self._template.resources.items()
+                if name not in self._rows
+                if "Condition" not in item or evaluate(str(item["Condition"])) is not False
+            ]
 
     def _load_record(self, logical_id: str, row: Item) -> ResourceState:
         declaration = self._template.resources.get(logical_id)
@@ -95,6 +136,9 @@ class StackLoader(Lookups):
             advice = "scan again after the deployment" if self._stack.is_deploying else "repair the stack"
             reason = f"its status in CloudFormation is {status}; {advice}"
             record = replace(record, id_error=UnknownValue(path=(), reason=reason, fixable=True))
+            if not status.endswith("_IN_PROGRESS"):
+                failure = Answer.unknown(f"{logical_id} of stack {self._stack.name} is {status}.")
+                record = replace(record, is_deployed=failure)
         path = get_value(declaration, ("Metadata", "aws:cdk:path"))
         deployed_at = row.get("LastUpdatedTimestamp") or self._stack.updated_at
         return replace(

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection
+from functools import cache
 
-from driftwarden.core.errors import StateUnreadable
+from driftwarden.core.errors import StateError, StateUnreadable
 from driftwarden.core.model import StackRef, StateOrigin
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
@@ -26,6 +27,7 @@ class CdkdDeclarations:
         self._uri = f"s3://{bucket.name}/"
         self.location = self._uri + keys.root
         self._etags: dict[str, str] | None = None
+        self._is_deployment_lock = cache(self._check_lock)
 
     def _list_etags(self) -> dict[str, str]:
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other buckets.
@@ -50,10 +52,13 @@ class CdkdDeclarations:
             and self._is_deployment_lock(key)
         ]
 
-    def _is_deployment_lock(self, key: str) -> bool:
-        lock = read_lock(self._bucket, key)
+    def _check_lock(self, key: str) -> bool:
+        try:
+            lock = read_lock(self._bucket, key)
+        except StateError:
+            return True
         if lock is None or lock.body is None:
-            return False
+            return lock is None  # A deployment that ended after the listing wrote a state that it lacks.
         return lock.body.expires_at > time.time() * 1000 and lock.body.operation not in list(LockOperation)
 
     def load(self, key: str, type_names: Collection[str]) -> StackDeclarations:

@@ -10,12 +10,17 @@ from typing import Final
 
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
+from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.loader import AttributeReader, create_loader
-from driftwarden.state.ownership.declarations import StackDeclarations, is_commonly_attached
+from driftwarden.state.ownership.declarations import (
+    StackDeclarations,
+    build_deploying_answer,
+    is_commonly_attached,
+)
 from driftwarden.state.ownership.index import ListedStack
 
 _RETRY_SECONDS: Final = 3600
@@ -59,8 +64,11 @@ class CloudFormationDeclarations:
             return StackDeclarations(ref=self._build_entry(self._stacks[key]).ref)
 
     def _load(self, stack: StackDescription, type_names: Collection[str]) -> StackDeclarations:
-        entry, rows = self._build_entry(stack), self._catalog.get_contents(stack).list_resources()
-        types = {
+        entry, contents = self._build_entry(stack), self._catalog.get_contents(stack)
+        rows = contents.list_resources()
+        # The list lacks what a deployment has not started yet. An empty one is checked by the loader.
+        declared = contents.get_template().resources if stack.is_deploying or not rows else {}
+        types = {name: _list_lookup_types(item["Type"]) for name, item in declared.items()} | {
             name: _list_lookup_types(row["ResourceType"])
             for name, row in rows.items()
             if row["ResourceStatus"] != "DELETE_COMPLETE"
@@ -73,7 +81,11 @@ class CloudFormationDeclarations:
         loader = create_loader(
             self._catalog, ref.name, self._catalog.describe_lineage(ref.name), self._read_attribute
         )
-        records = loader.load_records([name for name, kinds in types.items() if kinds & wanted])
+        names = [name for name, kinds in types.items() if kinds & wanted]
+        records = loader.load_records(names)
+        for name, record in (loader.load_changing(names) if stack.is_deploying else {}).items():
+            physical_id = record.physical_id if record.source_id else format_unknown(name)
+            records[name] = replace(record, physical_id=physical_id, is_deployed=build_deploying_answer(ref))
         return StackDeclarations(
             ref=ref,
             revision=entry.revision,

@@ -11,7 +11,9 @@ from typing import Any, Final
 
 import orjson
 
+from driftwarden.core.answer import YES, Answer
 from driftwarden.core.credential_ids import CREDENTIAL_ID_TYPES, hash_credential_id
+from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ForeignResource, Properties, ResourceState, StackRef, UnknownValue
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE, get_lookup_type
@@ -44,6 +46,11 @@ def is_commonly_attached(type_name: str) -> bool:
     )
 
 
+def build_deploying_answer(ref: StackRef) -> Answer:
+    """Return the answer to any question that depends on the running deployment of a stack."""
+    return Answer.unknown(f"Stack {format_stack_name(ref)} is being deployed.", awaits_deployment=True)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackDeclarations:
     """The resources that one revision of a stack declares, with credentials masked.
@@ -53,6 +60,7 @@ class StackDeclarations:
         expires_at: Unix time after which values that could not be read are tried again.
         failure: Why the stack, or a part of it, is unreadable.
         by_type: Compressed JSON rows by resource type, or None for a type that was not loaded yet.
+        undeployed: `ResourceState.is_deployed` by logical id, where it is unknown.
     """
 
     ref: StackRef
@@ -60,6 +68,7 @@ class StackDeclarations:
     expires_at: float = math.inf
     failure: str = ""
     by_type: Mapping[str, bytes | None] = field(default_factory=dict)
+    undeployed: Mapping[str, Answer] = field(default_factory=dict)
 
     def covers(self, type_names: Collection[str]) -> bool:
         """Return whether all resources of these types are loaded."""
@@ -77,6 +86,7 @@ class StackDeclarations:
                 id_error=None if has_id else _UNKNOWN_ID,
                 properties=properties,
                 attributes=attributes,
+                is_deployed=self.undeployed.get(logical_id, YES),
             )
             for logical_id, physical_id, has_id, properties, attributes in (
                 orjson.loads(zlib.decompress(rows)) if rows else ()
@@ -93,7 +103,8 @@ class StackDeclarations:
             by_type = {name: zlib.compress(orjson.dumps(items), 1) for name, items in rows.items()}
         except (RecursionError, orjson.JSONEncodeError):
             return replace(self, failure=PARTLY_UNREADABLE)
-        return replace(self, by_type={**self.by_type, **by_type})
+        undeployed = {name: item.is_deployed for name, item in records.items() if item.is_deployed.is_unknown}
+        return replace(self, by_type={**self.by_type, **by_type}, undeployed=undeployed)
 
 
 def _build_redactor(records: Iterable[ResourceState]) -> Redactor:

@@ -12,12 +12,15 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final, Protocol
 
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
 from driftwarden.state.ownership.declarations import StackDeclarations
 from driftwarden.state.ownership.storage import IndexContent, IndexStorage
 
 _TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
+_NO_ACCESS_CODES: Final = ACCESS_DENIED_CODES | {"InvalidClientTokenId", "OptInRequired"}
+"""A region that the account has not enabled does not know its credentials."""
 
 _cache: Final[dict[tuple[str, str], IndexContent]] = {}
 """Reused by warm Lambda invocations. Keyed by location and storage, so stored claims reach no other user."""
@@ -57,6 +60,9 @@ class StackIndex:
         source: Lists and loads the stacks.
         storage: Shares the summaries with other processes.
         timeout: Seconds that all loads together may take. The remaining stacks count as unreadable.
+
+    Attributes:
+        is_denied: Whether the listing was refused, which a retry would not change.
     """
 
     def __init__(
@@ -68,6 +74,7 @@ class StackIndex:
         self._lock = threading.RLock()
         self._listed: Mapping[str, ListedStack] | None = None
         self._listing_failure = ""
+        self.is_denied = False
         self._content = IndexContent()
         self._failures: dict[str, str] = {}
         self._checked: set[tuple[str, StackRef]] = set()
@@ -76,9 +83,9 @@ class StackIndex:
     def list_resources(self, type_names: Collection[str], excluded: StackRef) -> list[ForeignResource]:
         """Return the resources of the given types in all readable stacks except `excluded`."""
         with self._lock:
-            if not self._checked.issuperset(checks := {(name, excluded) for name in type_names}):
+            if not self.has_loaded(type_names, excluded):
                 self._update(type_names, excluded)
-                self._checked |= checks
+                self._checked |= {(name, excluded) for name in type_names}
             for name in set(type_names) - self._by_type.keys():
                 self._by_type[name] = [
                     resource
@@ -86,6 +93,10 @@ class StackIndex:
                     for resource in stack.list_resources(name)
                 ]
             return [item for name in type_names for item in self._by_type[name] if item.stack != excluded]
+
+    def has_loaded(self, type_names: Collection[str], excluded: StackRef) -> bool:
+        """Return whether `list_resources` needs no request for these arguments."""
+        return all((name, excluded) in self._checked for name in type_names)
 
     def list_failures(self, excluded: StackRef) -> dict[str, str]:
         """Return why stacks could not be checked so far, by key. A failed listing has an empty key."""
@@ -101,11 +112,16 @@ class StackIndex:
                 if failures.get(key) and stacks.get(key, listed).ref != excluded
             }
 
-    def is_listed(self) -> bool:
-        """Return whether the source could be listed."""
+    def list_deploying(self) -> list[StackRef]:
+        """Return the stacks that are being deployed. A failed listing is reported by `list_failures`."""
         with self._lock:
             self._list()
-            return not self._listing_failure
+            return [] if self._listing_failure else self.source.list_deploying()
+
+    def is_empty(self) -> bool:
+        """Return whether the listing has no stack, or failed."""
+        with self._lock:
+            return not self._list()
 
     def _list(self) -> Mapping[str, ListedStack]:
         if self._listed is None:
@@ -113,6 +129,7 @@ class StackIndex:
                 self._listed = self.source.list_stacks()
             except StateError as error:
                 self._listed, self._listing_failure = {}, str(error)
+                self.is_denied = get_error_code(error.__cause__) in _NO_ACCESS_CODES
             if self._listed:
                 self._merge(_cache.get(self._cache_key, IndexContent()))
         return self._listed

@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import cache, partial
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.regions import list_enabled_regions
+from driftwarden.core.answer import NO, Answer
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.cdkd import CdkdDeclarations
+from driftwarden.state.ownership.declarations import build_deploying_answer
 from driftwarden.state.ownership.index import DeclarationSource, StackIndex
 from driftwarden.state.ownership.storage import IndexStorage
 
@@ -34,9 +39,10 @@ _CROSS_REGION_TYPES: Final = (
     "AWS::SNS::Subscription",
     "Custom::CrossAccountZoneDelegation",
     "Custom::S3BucketNotifications",
-    SDK_CALL_TYPE,
 )
 """Prefixes of the types that can attach something to a resource of a stack in another region."""
+
+_EMPTY_LISTING: Final = "The listing of stacks is empty, although it must contain this one. Try again."
 
 
 def _read_no_attribute(region: str, record: ResourceState, name: str) -> Any:
@@ -83,10 +89,13 @@ class OwnershipLookup:
         self._lock = threading.Lock()
         self._cdkd: list[StackIndex] = []
         self._regions: dict[str, StackIndex] = {}
+        self._list_regions = cache(partial(list_enabled_regions, clients))
 
     def renew(self) -> OwnershipLookup:
         """Return a lookup that lists the stacks again."""
-        return OwnershipLookup(self._clients, self._get_bucket, self._keys, self._options)
+        lookup = OwnershipLookup(self._clients, self._get_bucket, self._keys, self._options)
+        lookup._list_regions = self._list_regions
+        return lookup
 
     def exclude(self, ref: StackRef) -> OtherStacks:
         """Return a view of all stacks except `ref`. Makes no request."""
@@ -107,6 +116,16 @@ class OwnershipLookup:
                 self._regions[region] = self._create_index(source)
             return [*self._cdkd, self._regions[region]]
 
+    def load_remote_indexes(self, ref: StackRef, type_names: Collection[str]) -> list[StackIndex]:
+        """Return the indexes of CloudFormation in the other readable regions, with these types loaded."""
+        with self._lock:
+            regions = [region for region in self._list_regions() if region != ref.region]
+        indexes = [self.get_indexes(region)[-1] for region in regions]
+        if pending := [index for index in indexes if not index.has_loaded(type_names, ref)]:
+            with ThreadPoolExecutor(len(pending)) as pool:
+                list(pool.map(lambda index: index.list_resources(type_names, ref), pending))
+        return [index for index in indexes if not index.is_denied]
+
     def _open_bucket(self) -> None:
         try:
             if bucket := self._get_bucket():
@@ -126,19 +145,39 @@ class _IndexedStacks(OtherStacks):
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         for index in self.lookup.get_indexes(self.ref.region) if type_names else ():
             for resource in index.list_resources(type_names, self.ref):
-                any_region = resource.resource_type.startswith(_CROSS_REGION_TYPES)
+                any_region = resource.resource_type.startswith((*_CROSS_REGION_TYPES, SDK_CALL_TYPE))
                 if any_region or resource.stack.region in (self.ref.region, ""):
                     yield resource
+        global_types = _select_global(type_names)
+        for index in self._load_remote(global_types):
+            yield from index.list_resources(global_types, self.ref)
 
-    def describe_failure(self) -> str:
-        indexes = self.lookup.get_indexes(self.ref.region)
-        texts = [_format_failures(index.list_failures(self.ref)) for index in indexes]
-        return " ".join(filter(None, (self.lookup.bucket_failure, *texts)))
+    def check_unread(self, *type_names: str) -> Answer:
+        *cdkd, regional = self.lookup.get_indexes(self.ref.region)
+        global_types = _select_global(type_names)
+        for ref in (ref for index in cdkd for ref in index.list_deploying()):
+            if ref != self.ref and (global_types or ref.region in (self.ref.region, "")):
+                return build_deploying_answer(ref)
+        indexes = [*cdkd, regional, *self._load_remote(global_types)]
+        texts = [self.lookup.bucket_failure, *(_format_failures(i.list_failures(self.ref)) for i in indexes)]
+        if any(texts):
+            return Answer.unknown(" ".join(filter(None, texts)))
+        own = cdkd if self.ref.source is SourceKind.CDKD else [regional]
+        return Answer.unknown(_EMPTY_LISTING) if any(index.is_empty() for index in own) else NO
 
-    def list_deploying(self) -> tuple[StackRef, ...]:
-        # A failed listing is already reported by `describe_failure`.
-        indexes = [index for index in self.lookup.get_indexes(self.ref.region) if index.is_listed()]
-        return tuple(ref for index in indexes for ref in index.source.list_deploying() if ref != self.ref)
+    def check_changing(self, stack: StackRef) -> Answer:
+        *cdkd, regional = self.lookup.get_indexes(stack.region or self.ref.region)
+        indexes = cdkd if stack.source is SourceKind.CDKD else [regional]
+        deploying = (ref for index in indexes for ref in index.list_deploying())
+        is_deploying = any(stack == ref or stack.is_nested_in(ref) for ref in deploying)
+        return build_deploying_answer(stack) if is_deploying else NO
+
+    def _load_remote(self, global_types: Collection[str]) -> list[StackIndex]:
+        return self.lookup.load_remote_indexes(self.ref, global_types) if global_types else []
+
+
+def _select_global(type_names: Collection[str]) -> list[str]:
+    return [name for name in type_names if name.startswith(_CROSS_REGION_TYPES)]
 
 
 def _format_failures(failures: dict[str, str]) -> str:

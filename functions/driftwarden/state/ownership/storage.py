@@ -15,8 +15,10 @@ from io import BytesIO
 from typing import Any, Final, Literal
 
 import orjson
+from pydantic import Field
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
@@ -54,6 +56,7 @@ class _StoredStack(ExtensibleModel):
     expires_at: float | None
     failure: str
     by_type: dict[str, list[tuple[str, str, bool, dict[str, Any], dict[str, Any]]] | None]
+    undeployed: dict[str, str] = Field(default={})
 
 
 @dataclass(slots=True)
@@ -143,6 +146,7 @@ def _parse(body: bytes, unknown_fields: dict[str, dict[str, Any]]) -> IndexConte
                 name: None if rows is None else zlib.compress(orjson.dumps(rows), 1)
                 for name, rows in stack.by_type.items()
             },
+            undeployed={name: Answer.unknown(reason) for name, reason in stack.undeployed.items()},
         )
     return content
 
@@ -166,6 +170,7 @@ def _serialize(content: IndexContent, unknown_fields: dict[str, dict[str, Any]])
             "expiresAt": stack.expires_at,
             "failure": stack.failure,
             "byType": by_type,
+            "undeployed": {name: answer.reason for name, answer in stack.undeployed.items()},
         }
         # A stack whose name is not valid Unicode is left out, and loaded again by each process.
         with suppress(orjson.JSONEncodeError):
