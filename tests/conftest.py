@@ -63,6 +63,14 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 
 
 @pytest.fixture(autouse=True)
+def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
+    monkeypatch.setattr(
+        "driftwarden.state.ownership.lookup.list_enabled_regions", lambda _: ["us-east-1", "eu-west-1"]
+    )
+
+
+@pytest.fixture(autouse=True)
 def restore_loggers() -> Iterator[None]:
     """Undo the process-wide logging setup of the Lambda runtime, which would hide later CLI warnings."""
     loggers = map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))

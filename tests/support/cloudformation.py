@@ -61,13 +61,20 @@ class FakeStack:
 class FakeCloudFormation:
     """Answers every CloudFormation request. Create it after other patches of `_make_api_call`.
 
+    Other regions have no stacks. With `is_regional`, their requests go to an earlier instance.
+
     Attributes:
         calls: The operations requested so far.
         errors: An error code by operation, such as `{"ListExports": "AccessDenied"}`.
     """
 
     def __init__(
-        self, monkeypatch: pytest.MonkeyPatch, region: str = "us-east-1", account: str = "123456789012"
+        self,
+        monkeypatch: pytest.MonkeyPatch,
+        region: str = "us-east-1",
+        account: str = "123456789012",
+        *,
+        is_regional: bool = False,
     ) -> None:
         self.stacks: dict[str, FakeStack] = {}
         self.exports: dict[str, str] = {}
@@ -77,7 +84,8 @@ class FakeCloudFormation:
         original = BaseClient._make_api_call
 
         def call(client: Any, operation: str, params: Any) -> Any:
-            if client.meta.service_model.service_name != "cloudformation":
+            is_elsewhere = is_regional and client.meta.region_name != region
+            if client.meta.service_model.service_name != "cloudformation" or is_elsewhere:
                 return original(client, operation, params)
             stacks = list(self.stacks.values()) if client.meta.region_name == region else []
             return self._respond(operation, params, stacks)

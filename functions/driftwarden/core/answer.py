@@ -12,7 +12,7 @@ class Answer:
     """Yes, no or unknown. It has no truth value, so each caller must say what unknown means to it.
 
     Attributes:
-        reason: Why the answer is unknown. It is printed, so it must not contain a secret.
+        reason: Why the answer is unknown, or optionally why it is no. It must contain no secret.
         awaits_deployment: Whether the answer is unknown because a deployment is running.
     """
 
@@ -21,9 +21,9 @@ class Answer:
     awaits_deployment: bool = False
 
     @classmethod
-    def from_bool(cls, value: bool) -> Answer:
-        """Return yes or no."""
-        return YES if value else NO
+    def no(cls, reason: str) -> Answer:
+        """Return no, with a reason."""
+        return cls("no", reason)
 
     @classmethod
     def unknown(cls, reason: str, *, awaits_deployment: bool = False) -> Answer:

@@ -31,6 +31,7 @@ from driftwarden.core.model import (
 from driftwarden.remediation.child_removal import ChildRemover, RemovalClientFactory, select_removals
 from driftwarden.remediation.dependents import CompleteUpdate, add_dependents
 from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.evidence import check_reverted
 from driftwarden.remediation.plan_models import (
     RefusalKind,
     RevertStatus,
@@ -119,6 +120,12 @@ class RevertWorker:
                 if status is RevertStatus.CHANGED
                 else scanned.resource.reason or "it could not be read",
             )
+        reported = {finding.path for finding in scanned.findings if not finding.suppression}
+        unreported = (item for item in job.items if item.path_segments not in reported)
+        if not (answer := check_reverted(unreported, scanned)).is_yes:
+            return job.build_result(
+                RevertStatus.CHANGED if answer.is_no else RevertStatus.FAILED, answer.reason
+            )
         withheld = _find_withheld(job, scanned)
         job = replace(job, paths=job.paths - withheld.keys())
         result = self._apply(job, scanned) if job.paths else job.build_result(RevertStatus.UNRESOLVABLE)
@@ -141,7 +148,7 @@ class RevertWorker:
             self.before_write(job.logical_id)
             return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
         if not desired.drifted:
-            return self._build_unchanged_result(job)
+            return self._build_unchanged_result(job, scanned)
         approved = {entry.path_segments for entry in entries if entry.path_segments in job.paths}
         complete = add_dependents(job.resource_type, desired, scanned.live or {})
         mismatch = find_plan_mismatch(scanned, desired.values, approved | removed)
@@ -151,9 +158,11 @@ class RevertWorker:
             )
         return self._remove_children(scanned, children, self._write(job, scanned, complete, removed))
 
-    def _build_unchanged_result(self, job: RevertJob) -> RevertResult:
+    def _build_unchanged_result(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
         if self.state_changed:
             return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
+        if not (answer := check_reverted(job.items, scanned)).is_yes:
+            return job.build_result(RevertStatus.CHANGED, answer.reason)
         return job.build_result(RevertStatus.REVERTED, "it already matches the state; nothing was sent")
 
     def _remove_children(

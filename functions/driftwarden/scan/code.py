@@ -14,10 +14,10 @@ from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import format_config_advice
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, GapCause, Source
+from driftwarden.core.findings import Gap, Source
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_unknown
@@ -25,6 +25,7 @@ from driftwarden.scan.expected import build_accepted_difference
 from driftwarden.scan.read.code import (
     MAX_INLINE_BYTES,
     CodeUnavailableError,
+    DownloadFailedError,
     download_package,
     hash_asset,
     match_inline_code,
@@ -35,6 +36,10 @@ from driftwarden.secrets.digests import digest_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _CODE: Final = ("Code",)
+_PERMANENT_CODES: Final = (
+    ACCESS_DENIED_CODES | NO_SUCH_KEY_CODES | {"NoSuchBucket", "NoSuchVersion", "InvalidObjectState"}
+)
+"""The asset was removed or archived, or its bucket is not among the optional `asset_buckets`."""
 _MAX_WORKERS: Final = 4
 _MAX_SECONDS: Final = 120
 """No download starts after this time. The next scan checks the remaining functions."""
@@ -91,7 +96,7 @@ def _update_check(
     if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE, record.no_echo_leaves):
         raise CodeUnavailableError("its declaration contains a reference or an unknown value")
     if time.monotonic() > deadline:
-        raise CodeUnavailableError("the time for downloads ran out")
+        raise DownloadFailedError("the time for downloads ran out")
     if "ZipFile" in code:
         return _check_inline(check, str(code["ZipFile"]), get_function())
     expected, written_at = hash_asset(access, code)
@@ -135,8 +140,15 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
 def _add_gap(result: ResourceScanResult, error: Exception) -> ResourceScanResult:
     cause = _describe(error, result.record)
     reason = f"compared only with the snapshot of an earlier scan, if any, because {cause}"
-    gap = Gap(path=_CODE, cause=GapCause.UNRETURNED, reason=reason)
+    gap = Gap(path=_CODE, reason=reason, fixable=_can_retry(error))
     return replace(result, resource=replace(result.resource, gaps=(*result.resource.gaps, gap)))
+
+
+def _can_retry(error: Exception) -> bool:
+    """Return whether a request failed, rather than showing that the code cannot be compared."""
+    if isinstance(error, CodeUnavailableError):
+        return isinstance(error, DownloadFailedError)
+    return get_error_code(error) not in _PERMANENT_CODES
 
 
 def _describe(error: Exception, record: ResourceState) -> str:

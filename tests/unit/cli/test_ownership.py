@@ -221,7 +221,9 @@ def test_ownership_is_checked_again_before_writing(
         return True
 
     monkeypatch.setattr(ConsoleOutput, "confirm", deploy_and_confirm)
-    assert "5432" in run("drift", "Shop", "--revert").out
+    result = run("drift", "Shop", "--revert")
+    assert "5432" in result.out and result.status == 2
+    assert ("is now declared by stack Billing" in result.output) == (not body)
     assert "5432" in str(parent.read())
 
 
@@ -245,7 +247,7 @@ def test_ignored_undeclared_values_read_no_other_stack(
     parent = create_user_with_inline_policies()
     parent.deploy(run)
     parent.attach(1)
-    for name in ("find_by_type", "describe_failure"):
+    for name in ("find_by_type", "check_unread"):
         monkeypatch.setattr(f"driftwarden.state.ownership.lookup._IndexedStacks.{name}", None)
     assert run("drift", "Shop", "--undeclared", "ignore").status == 0
 
@@ -424,7 +426,8 @@ def test_edited_policy_of_another_stack_is_reported_but_never_removed(
     assert run("drift", "Shop", "--strict").status == 0
     put(build_policy("sqs:*"))
     owner.set_status("UPDATE_IN_PROGRESS")
-    assert run("drift", "Shop", "--strict").status == 0
+    result = run("drift", "Shop", "--strict")
+    assert result.status == 1 and "is being deployed" in result.out
     owner.set_status("UPDATE_COMPLETE")
     assert run("drift", "Shop", "--strict").status == 1
     assert "revert that stack" in run(*REVERT, "--strict").output
@@ -477,3 +480,131 @@ def test_widened_grant_of_another_stack_is_drift(run: CliRunner) -> None:
     for principal, status in (("1" * 12, 0), ("*", 1)):
         events.put_permission(**grant | {"Principal": principal})
         assert run("drift", "Shop", "--strict").status == status
+
+
+def start_deployment(api: FakeCloudFormation, rows: dict[str, Any]) -> None:
+    """Start creating a stack. CloudFormation lists a resource only once it has started on it."""
+    stack = api.deploy_state("Team", rows)
+    stack.set_status("CREATE_IN_PROGRESS")
+    stack.rows.clear()
+
+
+@pytest.mark.parametrize("kind", ["inline", "bucket"])
+@pytest.mark.parametrize("is_declared", [True, False])
+def test_running_deployment_blocks_only_the_removal_of_what_it_may_declare(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, *, is_declared: bool
+) -> None:
+    row, policy, put, _ = create_policy_target(kind)
+    put_state("Shop", {"Parent": row})
+    put(build_policy())
+    path = json.loads(run("drift", "Shop", "--format", "jsonl").out)["path"]
+    if not is_declared:
+        policy["properties"] |= {"PolicyName": "other"} if kind == "inline" else {"Bucket": "other"}
+    start_deployment(FakeCloudFormation(monkeypatch), {"Policy": policy})
+    result = run(*REVERT, "--only", f"Parent:{path}")
+    assert (result.status, "Team" in result.output) == ((2, True) if is_declared else (0, False)), (
+        result.output
+    )
+    assert run("drift", "Shop", "--strict").status == int(is_declared)
+
+
+def test_deployment_that_declares_one_element_does_not_protect_another(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    parent = create_user_with_inline_policies()
+    put_state("Shop", {"Parent": parent.row})
+    parent.attach(2)
+    start_deployment(FakeCloudFormation(monkeypatch), {"Policy": parent.attach(1)})
+    assert run(*REVERT).status == 2
+    assert parent.read() == ["p1"]
+
+
+@pytest.mark.parametrize("kind", ["inline", "bucket"])
+@pytest.mark.parametrize("is_waiting", [True, False])
+def test_deployment_leaves_a_finished_declaration_in_force(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, *, is_waiting: bool
+) -> None:
+    row, policy, put, _ = create_policy_target(kind)
+    put_state("Shop", {"Parent": row})
+    put(build_policy())
+    pause = build_row("AWS::CloudFormation::WaitCondition", "pause")
+    stack = FakeCloudFormation(monkeypatch).deploy_state("Team", {"Policy": policy, "Pause": pause})
+    stack.set_status("UPDATE_IN_PROGRESS")
+    stack.rows["Pause"]["ResourceStatus"] = "CREATE_IN_PROGRESS"
+    stack.template["Resources"]["Policy"]["DependsOn"] = ["Pause"] if is_waiting else []
+    assert run("drift", "Shop", "--strict").status == int(is_waiting)
+
+
+@pytest.mark.parametrize("kind", ["inline", "bucket"])
+@pytest.mark.parametrize("owner", ["Shop", "Team"])
+def test_failed_resource_explains_nothing_and_its_secret_is_not_shown(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, owner: str
+) -> None:
+    row, policy, put, _ = create_policy_target(kind)
+    live = build_policy()
+    live["Statement"][0]["Resource"] = "arn:aws:s3:::planted"
+    put(live)
+    policy["properties"]["PolicyDocument"]["Statement"][0]["Resource"] = "***"
+    api = FakeCloudFormation(monkeypatch)
+    api.deploy_state("Shop", {"Parent": row})
+    stack = api.deploy_state(owner, {"Policy": policy} | ({"Parent": row} if owner == "Shop" else {}))
+    stack.rows["Policy"]["ResourceStatus"] = "CREATE_FAILED"
+    result = run("drift", "Shop", "--source", "cloudformation", "--strict")
+    assert result.status == 1
+    assert f"Policy of stack {owner} is CREATE_FAILED" in result.out and "planted" not in result.output
+
+
+@pytest.mark.parametrize("kind", ["inline", "bucket"])
+@pytest.mark.parametrize("action", [{"Fn::GetAtt": "Lookup.Action"}, "***"])
+def test_hidden_part_of_a_declaration_does_not_explain_an_edit(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, action: Any
+) -> None:
+    row, policy, put, _ = create_policy_target(kind)
+    put_state("Shop", {"Parent": row})
+    put(build_policy("*"))
+    policy["properties"]["PolicyDocument"] = build_policy(action)
+    FakeCloudFormation(monkeypatch).deploy_state("Team", {"Policy": policy})
+    result = run("drift", "Shop", "--strict")
+    assert result.status == 1 and "contains a secret or an unknown value" in result.out
+    run("drift", "Shop", "--strict", "--accept", "--yes")
+    assert run("drift", "Shop", "--strict").status == 0
+
+
+def test_rule_with_an_unknown_peer_does_not_explain_a_rule(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    parent = create_security_group()
+    parent.deploy(run)
+    row = parent.attach(5432)
+    row["properties"]["CidrIp"] = {"Fn::GetAtt": "Lookup.Range"}
+    FakeCloudFormation(monkeypatch).deploy_state("Team", {"Rule": row})
+    assert run("drift", "Shop").status == 1
+    assert run(*REVERT).status == 2
+    assert "5432" in str(parent.read())
+
+
+def test_policy_of_a_stack_in_another_region_is_expected(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    parent = create_user_with_inline_policies()
+    put_state("Shop", {"Parent": parent.row})
+    FakeCloudFormation(monkeypatch, "eu-west-1").deploy_state("Team", {"Policy": parent.attach(1)})
+    assert run("drift", "Shop", "--strict").status == 0
+    assert run(*REVERT).status == 0
+    assert parent.read() == ["p1"]
+
+
+def test_value_that_was_accepted_after_the_plan_is_not_called_reverted(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    parent = create_security_group()
+    parent.deploy(run)
+    parent.attach(5432)
+
+    def accept_and_confirm(*_: object) -> bool:
+        assert run("drift", "Shop", "--accept", "--yes").status == 0
+        return True
+
+    monkeypatch.setattr(ConsoleOutput, "confirm", accept_and_confirm)
+    result = run("drift", "Shop", "--revert")
+    assert result.status == 2 and "was not reverted: its live value is now accepted by" in result.output

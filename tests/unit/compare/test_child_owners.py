@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import find_declarations, find_uncertain
-from driftwarden.compare.foreign_values import matches_child
+from driftwarden.compare.foreign_values import check_child
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.registry import find_parent_type
@@ -186,15 +186,15 @@ def test_declaration_explains_only_its_own_value(
 ) -> None:
     owner = build_record(kind, declared)
     collection, context = get_collection(parent, owner), build_context(owner)
-    assert matches_child(collection, live, owner, context)
-    assert not matches_child(collection, live | edit, owner, context)
+    assert check_child(collection, live, owner, context).is_yes
+    assert check_child(collection, live | edit, owner, context).is_no
 
 
 @pytest.mark.parametrize("targets", [UNKNOWN, [{"Arn": UNKNOWN}]])
-def test_unknown_declaration_explains_any_value(targets: Any) -> None:
+def test_unknown_declaration_neither_explains_nor_contradicts_a_value(targets: Any) -> None:
     owner = build_record("Events::Rule", {"Targets": targets})
     collection = get_collection("Events::EventBus", owner)
-    assert matches_child(collection, {"Targets": [{"Arn": "a"}]}, owner, build_context(owner))
+    assert check_child(collection, {"Targets": [{"Arn": "a"}]}, owner, build_context(owner)).is_unknown
 
 
 READ: dict[str, Any] = {

@@ -87,11 +87,11 @@ def test_failures_are_reported_and_retried() -> None:
     bucket.put("Billing/us-east-1")
     for denied in ("cdkd/", *bucket.objects):
         bucket.denied = {denied}
-        assert "denied" in bucket.check().describe_failure()
+        assert "denied" in bucket.check().check_unread().reason
     bucket.denied = set()
-    assert bucket.check().describe_failure() == ""
+    assert bucket.check().check_unread().reason == ""
     bucket.put("Billing/us-east-1", resourceType=None)
-    assert "Billing" in bucket.check().describe_failure()
+    assert "Billing" in bucket.check().check_unread().reason
 
 
 def test_cache_holds_no_secret() -> None:
@@ -118,7 +118,7 @@ def test_unreadable_files_are_named_and_readable_owners_still_count() -> None:
         bucket.put(f"S{number}/us-east-1", resourceType=None)
     bucket.put("Billing/us-east-1")
     bucket.denied = {"cdkd/S1/us-east-1/state.json"}
-    failure = bucket.check().describe_failure()
+    failure = bucket.check().check_unread().reason
     assert all(f"s3://{bucket.name}/cdkd/S{number}/us-east-1/state.json" in failure for number in range(11))
     assert failure.endswith("and 2 more.")
     assert [found.stack.name for found in bucket.check().find_by_type(RULE)] == ["Billing"]

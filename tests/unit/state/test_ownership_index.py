@@ -98,7 +98,7 @@ def test_cold_check_of_a_thousand_unchanged_stacks_loads_none(account: Account) 
     assert len(owners) == 180 and "cfn.Parent0~Inner" in owners
 
     cold = account.check()
-    assert (list_owners(cold), cold.describe_failure()) == (owners, "")
+    assert (list_owners(cold), cold.check_unread().reason) == (owners, "")
     assert len(account.calls) <= 15
 
     account.deploy_both("Team0", {})
@@ -135,7 +135,7 @@ def test_inaccessible_index_only_costs_requests(account: Account) -> None:
     account.cloudformation.deploy("Team", FEED)
     account.s3.delete_bucket(Bucket="reports")
     stacks = account.check()
-    assert (list_owners(stacks), stacks.describe_failure()) == (["cfn.Team"], "")
+    assert (list_owners(stacks), stacks.check_unread().reason) == (["cfn.Team"], "")
 
 
 def test_index_holds_no_secret(account: Account, leaks: Callable[[str, str], bool]) -> None:
@@ -164,7 +164,7 @@ def test_denied_request_is_reported_and_not_cached(account: Account, operation: 
     account.cloudformation.errors = {operation: "AccessDenied"}
     stacks = account.check()
     assert list_owners(stacks) == ["Team"]
-    assert f"cloudformation:{operation}" in stacks.describe_failure()
+    assert f"cloudformation:{operation}" in stacks.check_unread().reason
     account.cloudformation.errors = {}
     assert list_owners(account.check(warm=True)) == ["Team", "cfn.Team"]
 
@@ -183,7 +183,7 @@ def test_value_that_was_denied_is_read_again_later(account: Account, monkeypatch
 
 def test_check_that_runs_out_of_time_is_incomplete(account: Account) -> None:
     account.cloudformation.deploy("Team", FEED)
-    assert "time limit" in account.check(timeout=0).describe_failure()
+    assert "time limit" in account.check(timeout=0).check_unread().reason
 
 
 def test_running_deployments_are_listed_and_not_cached(account: Account) -> None:
@@ -198,6 +198,56 @@ def test_running_deployments_are_listed_and_not_cached(account: Account) -> None
         account.put(name, "lock.json", {"operation": operation, "expiresAt": expiry})
     rows, stack.rows = stack.rows, {}
     stacks = account.check()
-    assert ([ref.name for ref in stacks.list_deploying()], list_owners(stacks)) == (["New", "Team"], [])
+    (pending,) = stacks.find_by_type(SUBSCRIPTION)
+    assert pending.is_deployed.awaits_deployment
+    assert "Stack New " in stacks.check_unread().reason
+    assert [stacks.check_changing(StackRef(name, REGION)).is_no for name in ("New", "Old", "Fix")] == [
+        False,
+        True,
+        True,
+    ]
     stack.rows = rows
-    assert list_owners(account.check(warm=True)) == ["cfn.Team"]
+    stack.set_status("CREATE_COMPLETE")
+    assert next(account.check(warm=True).find_by_type(SUBSCRIPTION)).is_deployed.is_yes
+
+
+def test_failed_resource_stays_unknown_in_the_shared_index(account: Account) -> None:
+    account.cloudformation.deploy("Team", FEED).rows["Feed"]["ResourceStatus"] = "CREATE_FAILED"
+    for fetched in (1, 0):
+        (failed,) = account.check().find_by_type(SUBSCRIPTION)
+        assert failed.is_deployed.reason == "Feed of stack Team is CREATE_FAILED."
+        assert account.calls.count("GetTemplate") == fetched
+
+
+def test_empty_listings_are_unknown(account: Account) -> None:
+    assert "listing of stacks is empty" in account.check().check_unread().reason
+    account.cloudformation.deploy("Team", FEED).rows.clear()
+    stacks = account.check()
+    assert list_owners(stacks) == []
+    assert "listed none of the resources of Team" in stacks.check_unread().reason
+
+
+def test_stack_whose_conditions_create_nothing_is_readable(account: Account) -> None:
+    stack = account.cloudformation.deploy("Team", FEED, Conditions={"Never": {"Fn::Equals": [1, 2]}})
+    stack.template["Resources"]["Feed"]["Condition"] = "Never"
+    stack.rows.clear()
+    stacks = account.check()
+    assert (list_owners(stacks), stacks.check_unread().is_no) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [("", "no"), ("AccessDenied", "no"), ("InvalidClientTokenId", "no"), ("Throttling", "unknown")],
+)
+def test_other_regions_count_for_global_types_if_they_can_be_read(
+    account: Account, monkeypatch: pytest.MonkeyPatch, code: str, expected: str
+) -> None:
+    account.cloudformation.deploy("Shop", {})
+    remote = FakeCloudFormation(monkeypatch, "eu-west-1", is_regional=True)
+    remote.deploy("Team", FEED | {"Queue": (QUEUE, "url", {})})
+    remote.errors = {"ListStacks": code}
+    stacks = account.check()
+    assert (list_owners(stacks, QUEUE), stacks.check_unread(QUEUE).is_no, remote.calls) == ([], True, [])
+    assert list_owners(stacks) == ([] if code else ["cfn.Team"])
+    assert stacks.check_unread(SUBSCRIPTION).value == expected
+    assert remote.calls.count("ListStacks") == 1

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from driftwarden.core.answer import Answer
 from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.remediation.approval.audit_store import AuditStore, is_final
@@ -21,8 +22,10 @@ from driftwarden.remediation.approval.selection import (
     select_paths,
 )
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
+from driftwarden.remediation.evidence import check_reverted
 from driftwarden.remediation.plan_models import (
     PlanContent,
+    PlanItem,
     PlannedChange,
     PlannedResource,
     RefusalKind,
@@ -32,6 +35,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY
 from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertResult
+from driftwarden.scan.stack import StackScanDetails
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,7 +91,8 @@ class PlanExecutor:
         if previous_results:
             self.stack.check_unlocked()
         self.stack.check_writable()
-        current = self.stack.create_plan()
+        scan = self.stack.scan()
+        current = self.stack.create_plan(scan)
         if current.account != plan.plan.account:
             raise PlanMismatch(
                 f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
@@ -108,6 +113,8 @@ class PlanExecutor:
                 record(
                     task, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
                 )
+            elif not (answer := _check_dropped(task, remaining, scan)).is_yes:
+                record(task, RevertStatus.CHANGED, answer.reason)
             elif remaining is None and current.state != plan.plan.state:
                 record(task, RevertStatus.CHANGED, STATE_CHANGED_REASON)
             elif remaining is None:
@@ -144,6 +151,25 @@ class RevertTask:
     step: PlannedResource | None = None
     selected_removals: Sequence[str] | None = None
     removal: RemovableResource | None = None
+
+    @property
+    def items(self) -> list[PlanItem]:
+        """The approved changes and removals."""
+        planned = [*(self.step.changes if self.step else ()), *(self.removal.items if self.removal else ())]
+        selected = {*(self.selected_changes or ()), *(self.selected_removals or ())}
+        return [item for item in planned if item.path in selected]
+
+
+def check_approved(plan: PlanContent, decision: Decision, scan: StackScanDetails) -> dict[str, Answer]:
+    """Return by logical id whether a scan shows the planned values of all approved items."""
+    return {task.logical_id: _check_dropped(task, None, scan) for task in _build_tasks(plan, decision)}
+
+
+def _check_dropped(task: RevertTask, remaining: RevertTask | None, scan: StackScanDetails) -> Answer:
+    """Check the approved items that are not part of the remaining work."""
+    result = next((r for r in scan.results if r.record.logical_id == task.logical_id), None)
+    pending = {item.path for item in remaining.items} if remaining else set()
+    return check_reverted((item for item in task.items if item.path not in pending), result)
 
 
 def _build_tasks(plan: PlanContent, decision: Decision) -> list[RevertTask]:

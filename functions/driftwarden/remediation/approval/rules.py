@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, TypeAlias
 
+from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import (
     AlreadyDecided,
     ApprovalExpired,
@@ -255,12 +256,15 @@ def _get_baseline_values(planned: PlannedResource) -> list[dict[str, Any]]:
     return [{name: change[name] for name in ("path", "to") if name in change} for change in changes]
 
 
-def verify_resources(decision: Decision, current: PlanContent) -> list[VerifiedResource]:
+def verify_resources(
+    decision: Decision, current: PlanContent, reverted: Mapping[str, Answer]
+) -> list[VerifiedResource]:
     """Determine the drift status of each approved resource after a revert.
 
     Args:
         decision: The approval that was executed.
         current: A plan created after the revert. Approved changes that it still lists count as drift.
+        reverted: Whether the scan behind that plan read the planned values, by logical id.
     """
     unread = {
         r.logical_id: r for r in current.refused if r.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)
@@ -275,6 +279,9 @@ def verify_resources(decision: Decision, current: PlanContent) -> list[VerifiedR
             status, reason = VerificationStatus.DRIFTED, "undeclared values are present after the revert"
         elif name in unread:
             status, reason = VerificationStatus.UNKNOWN, unread[name].reason
+        elif not (answer := reverted.get(name, YES)).is_yes:
+            status = VerificationStatus.DRIFTED if answer.is_no else VerificationStatus.UNKNOWN
+            reason = answer.reason
         results.append(VerifiedResource(logical_id=name, proof=status, reason=reason))
     return results
 

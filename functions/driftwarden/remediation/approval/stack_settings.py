@@ -53,9 +53,9 @@ class RevertibleStack:
     compare_snapshot: SnapshotComparer | None = None
     timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
-    def create_plan(self) -> PlanContent:
-        """Scan the stack and plan a revert of its current drift. Raises the errors of `scan`."""
-        scan = self.scan()
+    def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
+        """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
+        scan = scan or self.scan()
         plan = plan_stack(scan)
         has_role = self.settings.role_arn or self.settings.writer_arn
         return check_permissions(plan, scan, self.settings.grants) if has_role else plan

@@ -37,6 +37,10 @@ class CodeUnavailableError(DriftwardenError):
     """The declared or the deployed code cannot be read."""
 
 
+class DownloadFailedError(CodeUnavailableError):
+    """The code could not be read this time."""
+
+
 def hash_asset(access: ReadAccess, code: Mapping[str, Any]) -> tuple[str, datetime]:
     """Stream the S3 object that a `Code` property names. botocore errors propagate.
 
@@ -64,7 +68,7 @@ def download_package(url: str, code_hash: str) -> bytes:
     botocore and urllib3 errors propagate. They can quote the link, which is a credential.
 
     Raises:
-        CodeUnavailableError: The response is not the package with that `CodeSha256`.
+        DownloadFailedError: The response is not the package with that `CodeSha256`.
     """
     request = AWSRequest("GET", url, stream_output=True).prepare()
     with closing(URLLib3Session(proxies=get_environ_proxies(url), timeout=_TIMEOUT_SECONDS)) as session:
@@ -72,7 +76,7 @@ def download_package(url: str, code_hash: str) -> bytes:
         with closing(response.raw) as body:
             package: bytes = body.read(MAX_INLINE_BYTES)
     if b64encode(hashlib.sha256(package).digest()).decode() != code_hash:
-        raise CodeUnavailableError(f"the download did not return the package (HTTP {response.status_code})")
+        raise DownloadFailedError(f"the download did not return the package (HTTP {response.status_code})")
     return package
 
 

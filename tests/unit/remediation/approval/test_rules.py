@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from driftwarden.core.answer import Answer
 from driftwarden.core.errors import ApprovalExpired, NotInPlan, PlanMismatch, UsageError
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import (
@@ -249,10 +250,12 @@ class TestRunStatus:
             resources=[make_resource("Orders")],
             refused=[make_refusal("Returns", kind="notCompared", reason="denied")],
         )
-        approved = decision.model_copy(update={"resources": ["Orders", "Returns", "Quiet"]})
-        proofs = {resource.logical_id: resource.proof for resource in verify_resources(approved, now)}
+        approved = decision.model_copy(update={"resources": ["Orders", "Returns", "Quiet", "Taken"]})
+        verified = verify_resources(approved, now, {"Taken": Answer.no("it was accepted")})
+        proofs = {resource.logical_id: resource.proof for resource in verified}
         assert proofs == {
             "Orders": VerificationStatus.DRIFTED,
             "Returns": VerificationStatus.UNKNOWN,
             "Quiet": VerificationStatus.IN_SYNC,
+            "Taken": VerificationStatus.DRIFTED,
         }

@@ -1,0 +1,68 @@
+"""Decide from a live read whether planned items are reverted.
+
+An item also drops out of a new plan if an acceptance, a rule or another stack now covers its live value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from driftwarden.compare.elements import get_element, replace_element
+from driftwarden.core.answer import YES, Answer
+from driftwarden.core.findings import Finding, SuppressionKind
+from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.remediation.plan_models import PlanItem
+from driftwarden.reports.display import format_suppression
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.secrets.findings import strip_fingerprints
+
+
+def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:
+    """Return whether each item has its planned value in AWS. Any other answer has a redacted reason.
+
+    Args:
+        items: Changes and removals of one resource.
+        result: An evaluated scan of that resource, or None if the stack no longer has it.
+    """
+    answers = (_check_item(item, result) for item in items)
+    return next((answer for answer in answers if not answer.is_yes), YES)
+
+
+def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
+    path, planned = item.path_segments, item.to_dict()
+    if result is None or result.live is None or result.resolved_baseline is None:
+        return Answer.unknown(f"{item.path} could not be read")
+    before, after = (strip_fingerprints(planned.get(side, ABSENT)) for side in ("from", "to"))
+    for finding in result.findings:
+        kind = finding.suppression.kind if finding.suppression else None
+        is_protected = kind is SuppressionKind.RULE and overlaps(path, result.protected_paths)
+        if not is_protected and _contradicts(finding, path, before, after):
+            cause = f"is now {format_suppression(finding.suppression)}" if finding.suppression else "differs"
+            return Answer.no(f"{item.path} was not reverted: its live value {cause}")
+    resource_type = result.record.resource_type
+    if before is not ABSENT and before == get_element(resource_type, result.live, path):
+        return Answer.no(f"{item.path} was not reverted: it has the same value, but is no longer a finding")
+    is_unknown = get_element(resource_type, result.resolved_baseline.values, path) is UNKNOWN
+    if is_unknown or is_within(path, (gap.path for gap in result.resource.gaps)):
+        return Answer.unknown(f"{item.path} could not be compared. {result.resource.reason}".strip())
+    return YES
+
+
+def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
+    """Return whether a finding shows another value than `after` at, around or inside a path."""
+    if not overlaps(finding.path, [path]):
+        return False
+    live = strip_fingerprints(finding.live)
+    if finding.path == path:
+        return bool(live != after)
+
+    def narrow(value: Any, outer: Path, inner: Path) -> Any:
+        root = replace_element(finding.resource_type, {}, outer, value)
+        return get_element(finding.resource_type, root, inner)
+
+    if len(finding.path) < len(path):
+        return bool(finding.suppression and narrow(live, finding.path, path) != after)
+    # The plan leaves out the elements that were already suppressed.
+    return bool(narrow(before, path, finding.path) == live != narrow(after, path, finding.path))
