@@ -128,7 +128,8 @@ def describe_ownership(difference: Difference) -> str:
         return f"conflict with stack {difference.conflicting_stacks}, which declares the live value"
     # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
     if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
-        return "ownership could not be checked, so another stack may declare it"
+        owner = f"stack {difference.owner_stack}" if difference.owner_stack else "another stack"
+        return f"ownership could not be checked, so {owner} may declare it"
     if difference.owner_stack:
         return f"stack {difference.owner_stack} declares it with another value; revert it there"
     return ""

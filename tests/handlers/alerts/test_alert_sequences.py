@@ -55,6 +55,13 @@ OTHER_FAULTS = (
     "PutObject snapshots/",
     "GetQueueAttributes",
 )
+NEIGHBOUR_STATES = (
+    (1, "UPDATE_IN_PROGRESS", "CREATE_COMPLETE"),
+    (2, "UPDATE_IN_PROGRESS", "UPDATE_IN_PROGRESS"),
+    (2, "CREATE_FAILED", "CREATE_FAILED"),
+    (2, "UPDATE_ROLLBACK_FAILED", "UPDATE_FAILED"),
+)
+"""The version of the policy that another stack declares, that stack's status, and the policy's."""
 INVALID_RULES = b"[[ignore"
 names = st.sampled_from(list(LOCATIONS))
 choices = st.integers(0, 2)
@@ -165,6 +172,19 @@ class AlertMachine(RuleBasedStateMachine):
         self.deploy_new_value(deployed, choice, scan_midway)
         self.healthy_scan()
         assert self.get_tracked(edited) == before, f"the deploy changed the finding on {edited}"
+
+    @precondition(lambda self: not (self.expected["Extra"] or self.stack.template["Extra"]))
+    @rule(neighbour=st.sampled_from(NEIGHBOUR_STATES), is_known=st.booleans())
+    def edit_beside_unfinished_stack(self, neighbour: tuple[int, str, str], is_known: bool) -> None:
+        """Another stack claims the policy, but its deployment is still running or has failed."""
+        self.set_live("Extra", 2, None)
+        if is_known:
+            self.healthy_scan()
+        self.stack.deploy_neighbour(*neighbour)
+        self.scan("", "")
+        self.stack.wait(1.1)
+        self.healthy_scan()
+        self.stack.delete_neighbour()
 
     def get_tracked(self, name: str) -> list[tuple[object, ...]]:
         findings = FindingHistory.parse(self.stack.objects[self.stack.get_key(HISTORY)]).open_findings

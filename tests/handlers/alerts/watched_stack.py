@@ -107,6 +107,7 @@ class WatchedStack(MemoryAws):
 
     def connect(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("botocore.client.BaseClient._make_api_call", lambda _, *call: self.call(*call))
+        self.api = FakeCloudFormation(monkeypatch)
 
     def get_key(self, key: str) -> str:
         """Convert one of this module's keys in the reports bucket to this stack's."""
@@ -209,6 +210,16 @@ class WatchedStack(MemoryAws):
         lock = {"owner": "ci", "operation": "deploy", "timestamp": now, "expiresAt": now + 3_600_000}
         self.objects[LOCK] = json.dumps(lock).encode()
 
+    def deploy_neighbour(self, version: int, status: str, resource_status: str) -> None:
+        """Give another CloudFormation stack the policy `Extra` of this stack's role. Nothing is applied."""
+        grant = {"PolicyName": "Extra", "Roles": ["worker"], "PolicyDocument": build_policy(version)}
+        stack = self.api.deploy("Team", {"Grant": ("AWS::IAM::Policy", "Extra", grant)})
+        stack.set_status(status)
+        stack.rows["Grant"]["ResourceStatus"] = resource_status
+
+    def delete_neighbour(self) -> None:
+        del self.api.stacks["Team"]
+
     def wait(self, hours: float) -> None:
         """Advance the clock by moving the times in the history and the lease back."""
 
@@ -230,7 +241,6 @@ class WatchedCloudFormationStack(WatchedStack):
     def connect(self, monkeypatch: pytest.MonkeyPatch) -> None:
         super().connect(monkeypatch)
         monkeypatch.setenv("CONTROL_BUCKET", "control")
-        self.api = FakeCloudFormation(monkeypatch)
 
     def save_state(self, *, capture: bool = True) -> None:
         resources = {

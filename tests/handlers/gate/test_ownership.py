@@ -43,3 +43,28 @@ def test_executor_checks_ownership_again(
     gate.execute(plan)
     attributes = gate.harness.sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
     assert bool(attributes.get("Policy")) is is_kept
+
+
+@pytest.mark.parametrize("is_late", [False, True], ids=["before the executor", "before the rescan"])
+def test_value_that_another_stack_took_over_is_not_called_reverted(gate: Any, *, is_late: bool) -> None:
+    url = gate.queues["Returns"]
+
+    def attach(*, is_declared: bool) -> None:
+        gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={"Policy": json.dumps(POLICY)})
+        row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": {"Queues": [url]}}
+        body = json.dumps({"resources": {"Policy": row} if is_declared else {}})
+        gate.harness.s3.put_object(Bucket="state", Key="cdkd/Billing/us-east-1/state.json", Body=body)
+
+    attach(is_declared=False)
+    plan = gate.plan()
+    gate.request_approval(plan)
+    gate.decide(plan, removals=EXPLICIT)
+    attach(is_declared=not is_late)
+    assert gate.execute(plan) == {"results": {"reverted" if is_late else "changedSincePlanned": 1}}
+    attach(is_declared=True)
+    assert gate.verify(plan) == {"inSync": 0}
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
+    assert outcome["status"] == "partiallyReverted"
+    assert "its live value is now declared by Policy of stack Billing" in str(outcome["verification"])
+    assert is_late or "now declared by" in outcome["results"][0]["reason"]

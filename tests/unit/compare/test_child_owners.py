@@ -91,7 +91,7 @@ def build_policy(principal: Any) -> dict[str, Any]:
         (
             "ApiGateway::RestApi",
             "ApiGateway::Method",
-            {"AuthorizationType": "CUSTOM", "AuthorizerId": UNKNOWN},
+            {"AuthorizationType": "CUSTOM", "AuthorizerId": "a"},
             {"authorizationType": "CUSTOM", "authorizerId": "a"},
             {"authorizationType": "NONE"},
         ),
@@ -195,6 +195,16 @@ def test_unknown_declaration_neither_explains_nor_contradicts_a_value(targets: A
     owner = build_record("Events::Rule", {"Targets": targets})
     collection = get_collection("Events::EventBus", owner)
     assert check_child(collection, {"Targets": [{"Arn": "a"}]}, owner, build_context(owner)).is_unknown
+
+
+def test_record_with_an_unknown_target_is_not_explained() -> None:
+    owner = build_record(
+        "Route53::RecordSet", {"Name": "a", "Type": "A", "AliasTarget": {"DNSName": UNKNOWN}}
+    )
+    live = {"Name": "a.", "Type": "A", "AliasTarget": {"DNSName": "other.example."}}
+    assert check_child(
+        get_collection("Route53::HostedZone", owner), live, owner, build_context(owner)
+    ).is_unknown
 
 
 READ: dict[str, Any] = {

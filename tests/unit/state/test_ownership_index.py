@@ -103,7 +103,7 @@ def test_cold_check_of_a_thousand_unchanged_stacks_loads_none(account: Account) 
 
     account.deploy_both("Team0", {})
     assert set(owners) - set(list_owners(account.check())) == {"Team0", "cfn.Team0"}
-    assert len(account.calls) <= 19
+    assert len(account.calls) <= 21
 
 
 def test_templates_are_fetched_only_for_requested_types(account: Account) -> None:

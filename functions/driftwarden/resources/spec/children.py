@@ -256,10 +256,11 @@ def pair_sets(*paths: str, camel_case: bool = False, default: str = "") -> Value
 
     def pair(properties: Properties, child: Child) -> Iterator[tuple[Any, Any]]:
         for path in paths:
+            live_path = re.sub(r"\b[A-Z]", lambda letter: letter[0].lower(), path) if camel_case else path
+            declared, live = list_values(properties, path), list_values(child, live_path)
             # A whole list or object can be unknown, and then has no fields to select.
-            if not is_hidden(properties.get(str(parse_path(path)[0]))):
-                live_path = re.sub(r"\b[A-Z]", lambda letter: letter[0].lower(), path) if camel_case else path
-                yield list_values(properties, path), list_values(child, live_path)
+            whole = properties.get(str(parse_path(path)[0]))
+            yield (whole if declared != live and is_hidden(whole) else declared), live
 
     return pair
 

@@ -45,5 +45,6 @@ def get_sibling_policy_names(context: ResourceRead, principal_property: str) -> 
         sibling.properties.get("PolicyName", "")
         for sibling in context.siblings.values()
         if sibling.resource_type == INLINE_POLICY
+        and sibling.is_deployed.is_yes
         and context.id in (sibling.properties.get(principal_property) or ())
     }

@@ -8,7 +8,6 @@ from typing import Final
 
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
@@ -67,8 +66,8 @@ def _pair_targets(properties: Properties, record: Child) -> Iterator[tuple[list[
         get_path(change, "ResourceRecordSet") for change in changes if get_path(change, "Action") != "DELETE"
     ]
     for declared in candidates or [properties]:
-        is_literal = isinstance(declared, Mapping) and not is_hidden(declared)
-        if is_literal and record["Type"] in _POINTER_TYPES and _identify(declared) == _identify(record):
+        is_pointer = isinstance(declared, Mapping) and record["Type"] in _POINTER_TYPES
+        if is_pointer and _identify(declared) == _identify(record):
             yield _list_targets(declared), _list_targets(record)
 
 
