@@ -13,8 +13,8 @@ PIP_INSTALL := -m pip install --disable-pip-version-check --quiet --no-compile
 LOCK := $(CURDIR)/.venv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-emit-index-url --no-annotate --no-header
 # More workers than a small machine has cores, because the emulator tests mostly wait.
-JOBS ?= 4
-PYTEST := $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder
+JOBS ?= $(if $(filter test,$@),3,4)
+PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder
 CONFIG ?= infra/watched-stacks.toml
 # `local` bundles the functions for the emulator. `make emulator` writes an environment that sets it.
 DRIFTWARDEN_TARGET ?= lambda
@@ -31,13 +31,14 @@ export PYTHONDONTWRITEBYTECODE :=
 TEST_PATHS = $(filter tests/%,$(ARGS))
 NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
 
-.PHONY: help setup demo smoke test check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo smoke test test-slow test-all check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
 	@echo 'make smoke     check alert, approval and revert in your AWS account with a temporary deployment; asks first'
-	@echo 'make test      run all tests, including the end-to-end tests on the emulator'
-	@echo '               ARGS="tests/unit/state -k lock" runs a selection'
+	@echo 'make test      test every package, and one deployment from alert to revert on the emulator'
+	@echo '               ARGS="tests/unit/state -k lock" runs a selection, including its slow tests'
+	@echo 'make test-slow run the other tests; make test-all runs both parts'
 	@echo 'make check     run lint, type checks and the related tests for changed files'
 	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
 	@echo 'make dist      build the wheel and source distribution in dist/, and check them in fresh environments'
@@ -88,8 +89,17 @@ demo: setup
 smoke: .tools/.stamp
 	@exec $(PY) -m scripts.smoke --target=$(DRIFTWARDEN_TARGET) $(ARGS)
 
-test: $(if $(NEEDS_FULL_SETUP),setup,.venv/.stamp)
-	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks $(ARGS)
+# Compile the tests and their imports once. Otherwise every worker does. The test run reports any error.
+.venv/.compiled: .venv/.stamp
+	@echo 'Compiling the tests ...'
+	@$(PY) -m pytest --collect-only --ignore=tests/benchmarks >/dev/null 2>&1 || true
+	@touch $@
+
+test: MARKERS = $(if $(TEST_PATHS),,not slow)
+test-slow: MARKERS = slow
+test-all: MARKERS =
+test test-slow test-all: $(if $(NEEDS_FULL_SETUP),setup,.venv/.stamp) $(if $(TEST_PATHS),,.venv/.compiled)
+	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks -m '$(MARKERS)' $(ARGS)
 
 check: .tools/.stamp
 	@$(PY) scripts/check_changes.py $(ARGS)

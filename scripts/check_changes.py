@@ -3,7 +3,7 @@
 Usage: `check_changes.py [REVISION]`. The default revision is HEAD; untracked files are included.
 
 A test is related to a module if it imports the module, is in the matching `tests/unit` package, is named
-after the module's AWS service, or is listed in `SUITES`. Other slow tests run only in `make test`.
+after the module's AWS service, or is listed in `SUITES`. `make test-all` runs the others too.
 """
 
 from __future__ import annotations

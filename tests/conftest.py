@@ -11,6 +11,7 @@ import logging
 import os
 import re
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from types import SimpleNamespace
@@ -40,6 +41,18 @@ settings.register_profile("no-deadline", deadline=None, suppress_health_check=[H
 settings.load_profile("no-deadline")
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Mark all but every nth case of a `sweep(n)` as slow, before `-m` selects the tests."""
+    positions = Counter[str]()
+    for item in items:
+        if sweep := item.get_closest_marker("sweep"):
+            function = item.nodeid.partition("[")[0]
+            if positions[function] % sweep.args[0]:
+                item.add_marker("slow")
+            positions[function] += 1
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_finish() -> None:
     """Exclude long-lived objects from garbage collection, which saves a quarter of the run time."""
@@ -47,6 +60,11 @@ def pytest_collection_finish() -> None:
     gc.collect()
     gc.freeze()
     gc.set_threshold(100_000, 50)
+
+
+def pytest_sessionfinish() -> None:
+    """Skip the last garbage collections, which take up to 15 seconds per worker."""
+    gc.freeze()
 
 
 REAL_ENDPOINTS = frozenset({"e2e", "faults", "benchmarks"})

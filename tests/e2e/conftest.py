@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -10,6 +10,15 @@ import pytest
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import Emulator
 from tests.support.workers import build_once
+
+
+@pytest.fixture(scope="module", autouse=True)
+def speed_up_cdk(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Compile the CDK CLI once, and leave template validation to `tests/infra`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("NODE_COMPILE_CACHE", str(tmp_path_factory.getbasetemp() / "node-cache"))
+        patch.setenv("CDK_VALIDATION", "false")
+        yield
 
 
 @pytest.fixture(scope="session")

@@ -17,7 +17,7 @@ from tests.e2e.gate import GateDriver, PendingRun
 from tests.e2e.refusals import REFUSALS, build_archive, edit_archive
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 APPROVAL_TIMEOUT_SECONDS = 100
 """Must match `watched-stacks.toml`."""

@@ -16,7 +16,7 @@ from tests.e2e.edits import EDITS
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 STACK: Final = "Shop"
 _TIMEOUT_SECONDS: Final = 120.0

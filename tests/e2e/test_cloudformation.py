@@ -13,7 +13,7 @@ from tests.e2e.fleet import run_fleet
 from tests.e2e.gate import GateDriver
 from tests.e2e.orders import ORDERS, PARTNER_SECRET, deploy_orders, get_variables, set_variables
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 
 @pytest.fixture(scope="module")

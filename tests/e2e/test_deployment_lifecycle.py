@@ -16,7 +16,7 @@ from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from tests.e2e.smoke import list_resources, run_smoke
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 
 class Terminal:

@@ -17,7 +17,7 @@ from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import Emulator
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 DRIFTED = sorted({edit.stack for edit in EDITS})
 

@@ -20,7 +20,7 @@ from tests.e2e.sample_stacks import SampleStacks
 from tests.faults.kinds import send_access_denied
 from tests.faults.proxy import FaultProxy
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 STACK: Final = "Ledger"
 LOG_GROUP: Final = "/ledger/audit"

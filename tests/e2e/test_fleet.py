@@ -19,7 +19,7 @@ from tests.e2e.emulator import Emulator
 from tests.e2e.fleet import run_fleet
 from tests.e2e.sample_stacks import SampleStacks
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 DRIFTED: Final = {edit.stack for edit in EDITS}
 

@@ -15,7 +15,7 @@ import pytest
 
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 BUCKET = f"cdkd-state-{ACCOUNT}"
 KEY = f"cdkd/Shop/{REGION}/state.json"

@@ -16,7 +16,7 @@ from tests.e2e.fleet import run_fleet
 from tests.e2e.gate import GateDriver
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 MEMBER: Final = "222233334444"
 CONFIGURATION: Final = f"""

@@ -13,7 +13,7 @@ from tests.e2e.emulator import REGION, Emulator
 from tests.e2e.gate import GateDriver
 from tests.e2e.sample_stacks import STATE_BUCKET
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 NESTED = "Network~Database"
 

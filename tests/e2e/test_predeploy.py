@@ -12,7 +12,7 @@ from tests.e2e.emulator import Emulator
 from tests.support.assembly import get_verdicts, write_assembly
 from tests.support.cli import invoke_cli_without_capsys
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 NAMES = ("Untouched", "Adopted", "Changed", "Tagged", "Renamed", "Referring", "Removed", "Retained")
 

@@ -81,6 +81,7 @@ def finish(gate: GateDriver, pending: PendingRun, kind: str) -> str:
     return gate.render_notification(kind, pending)
 
 
+@pytest.mark.slow
 def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver) -> None:
     iam = gate.emulator.client("iam")
     iam.create_role(RoleName="app", AssumeRolePolicyDocument=json.dumps(TRUST_POLICY))
@@ -105,6 +106,7 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     assert "accepted the live value" in receive_alert(gate, "Network", "resolved")
 
 
+@pytest.mark.slow
 def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver) -> None:
     gate.deployment.scan("Archive")
     failed = receive_alert(gate, "Archive", "failed")

@@ -21,7 +21,7 @@ from scripts.walkthrough import CheckFailed
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.smoke import list_resources, run_smoke
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 BOOTSTRAP_PARAMETER = "/cdk-bootstrap/hnb659fds/version"
 SECRET = "wJalrXUtnFEMI7K7MDENGbPxRfiCYplantedKEY1"

@@ -12,7 +12,7 @@ from tests.faults.conftest import FaultHarness
 from tests.faults.kinds import KINDS, inject_at
 from tests.faults.proxy import Exchange
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 QUEUE_COUNT = 10
 

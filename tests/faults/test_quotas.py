@@ -14,7 +14,7 @@ from driftwarden.scan.read import quotas, scheduler
 from tests.faults.conftest import FaultHarness
 from tests.faults.quotas import AccountThrottler, VirtualClock
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 SCANS = 20
 MACHINES = 8

@@ -124,6 +124,8 @@ sys.path[:] = [path for path in sys.path if "site-packages" not in path] + json.
 before = set(sys.modules)
 from botocore.session import get_session
 from importlib import import_module
+
+pytestmark = pytest.mark.slow
 for name in json.loads(sys.argv[2]):
     import_module(name)
 session = get_session()

@@ -184,6 +184,7 @@ def test_template_fits_quotas_without_bootstrapping(synthesized: Path, template:
         assert len(resource["Properties"].get("ManagedPolicyArns", [])) <= MAX_POLICIES_PER_ROLE
 
 
+@pytest.mark.slow
 def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 

@@ -16,6 +16,8 @@ import pytest
 import infra  # noqa: F401
 from driftwarden.core.errors import ConfigurationError
 
+pytestmark = pytest.mark.slow
+
 DIST = Path(__file__).resolve().parents[2] / "scripts" / "dist.py"
 
 

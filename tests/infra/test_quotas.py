@@ -52,6 +52,7 @@ def test_removing_a_stack_moves_no_other_scanner(write_config: ConfigWriter) -> 
     assert after.items() <= before.items()
 
 
+@pytest.mark.slow
 def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
     assert len(sixty_stacks.find_resources("AWS::Lambda::Function")) == 60
     assert len(sixty_stacks.find_resources("AWS::Scheduler::Schedule")) == 60
@@ -59,6 +60,7 @@ def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
     assert sixty_stacks.validation["pluginReports"] == []
 
 
+@pytest.mark.slow
 def test_documented_sizes_are_current(sixty_stacks: SynthesizedApp) -> None:
     documented = sizes.read_documented_sizes()
     assert tuple(documented) == sizes.STACKS
@@ -67,19 +69,23 @@ def test_documented_sizes_are_current(sixty_stacks: SynthesizedApp) -> None:
     )
 
 
+@pytest.mark.slow
 def test_stack_names_use_deployment_name(sixty_stacks: SynthesizedApp) -> None:
     assert all(name == "Fleet" or name.startswith("Fleet-scanners-") for name in sixty_stacks.templates)
 
 
+@pytest.mark.slow
 def test_scanners_are_deployed_after_the_exports_that_they_import(sixty_stacks: SynthesizedApp) -> None:
     main, *scanners = sixty_stacks.templates
     assert {tuple(sixty_stacks.get_dependencies(name)) for name in scanners} == {(main,)}
 
 
+@pytest.mark.slow
 def test_templates_are_not_indented(sixty_stacks: SynthesizedApp) -> None:
     assert [path.name for path in sixty_stacks.paths if "\n " in path.read_text()] == []
 
 
+@pytest.mark.slow
 def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
     inline_sizes = [
         len(render_with_placeholders(p["PolicyDocument"]))

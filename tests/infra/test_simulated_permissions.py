@@ -104,6 +104,7 @@ def get_session(record: ResourceState) -> str:
     return build_session_policy(record, SCOPE, EXTRA)
 
 
+@pytest.mark.sweep(6)
 @pytest.mark.parametrize("role", READERS)
 def test_default_roles_read_every_type(assembly: Path, role: str) -> None:
     # The roles get the same policies, so the whole registry is checked against one of them.

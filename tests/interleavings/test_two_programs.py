@@ -11,6 +11,8 @@ import pytest
 from tests.interleavings.conftest import QueueStack, QueueStackFactory
 from tests.interleavings.steps import SteppedProgram
 
+pytestmark = pytest.mark.slow
+
 ProgramFactory: TypeAlias = Callable[[QueueStack], SteppedProgram]
 
 REVERT = ("drift", "Shop", "--revert", "--yes", "--concurrency", "1")

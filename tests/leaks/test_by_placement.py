@@ -75,11 +75,13 @@ def planted(harness: LeakHarness) -> LeakHarness:
     return harness
 
 
+@pytest.mark.slow
 def test_no_placement_shows_in_any_output(planted: LeakHarness) -> None:
     counts = count_occurrences(collect_outputs(planted), PLACEMENTS.values())
     assert {value for value, count in counts.items() if count} == set()
 
 
+@pytest.mark.slow
 def test_every_placement_would_show_without_masking(
     planted: LeakHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -36,6 +36,7 @@ def planted(harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> LeakHarnes
     return harness
 
 
+@pytest.mark.slow
 def test_report_formats(planted: LeakHarness, assert_no_leaks: Check) -> None:
     outputs = {name: planted.run_cli(*DRIFT, "--format", name) for name in ("text", "json", *FORMATS)}
     assert all("Policy" in text for text in outputs.values())
@@ -56,6 +57,7 @@ def test_scanner(planted: LeakHarness, assert_no_leaks: Check) -> None:
     assert_no_leaks(outputs)
 
 
+@pytest.mark.slow
 def test_gate(planted: LeakHarness, assert_no_leaks: Check) -> None:
     steps = dict(planted.run_gate())
     assert '"results"' in steps["execute"]["execute: answer"]

@@ -215,6 +215,7 @@ CONTROL_TEXT = st.text(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=8, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(text=CONTROL_TEXT)
 def test_generated_text_is_escaped(harness: LeakHarness, text: str) -> None:

@@ -89,6 +89,7 @@ class TestCli:
             {"revert": printed, "what is new in the state": _get_added_strings(before, writable.read_state())}
         )
 
+    @pytest.mark.slow
     def test_explaining_every_resource(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         _drop_cross_resource_canaries(planted)
         planted.run_scanner()
@@ -110,6 +111,7 @@ class TestCli:
         assert "OPEN" in outputs["history"]
         assert_no_leaks(outputs)
 
+    @pytest.mark.slow
     def test_reading_every_resource(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         _drop_cross_resource_canaries(planted)
         outputs = {name: planted.run_cli("read", STACK, name) for name in (*planted.resources, "Nobody")}
@@ -237,6 +239,7 @@ class TestFailures:
         writable.faults |= STAGES[stage]
         return writable
 
+    @pytest.mark.sweep(3)
     def test_on_the_command_line(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         arguments = ("--verbose", "--undeclared", "drift")
         outputs = {

@@ -268,6 +268,7 @@ class TestOutputChannels:
     ) -> None:
         assert_no_leaks(capture_outputs(channel, channel.upstream_sites))
 
+    @pytest.mark.slow
     def test_leak_is_detected_without_channel_redaction(
         self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:

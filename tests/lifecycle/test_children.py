@@ -15,6 +15,7 @@ from tests.lifecycle.additions import (
 from tests.lifecycle.conftest import Sandbox
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize("name", CASES)
 def test_child_is_reported_and_removed_unless_a_stack_declares_it(
     sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, name: str

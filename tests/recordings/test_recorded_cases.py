@@ -66,7 +66,8 @@ pytestmark = [
 def run_scorer(*command: str | Path) -> list[str]:
     """Run a scorer and return its output lines. The last line has the metrics."""
     process = subprocess.run(
-        [sys.executable, *command],
+        [sys.executable, "-m", "tests.recordings.run_scorer", *command],
+        cwd=ROOT,
         capture_output=True,
         text=True,
         check=False,
@@ -150,6 +151,7 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
     return actual
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "corpus",
     [
@@ -169,6 +171,7 @@ def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     assert parse_metrics(r"mutation misses (\d+)", line) == (0,)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edits", EDITS)
 def test_frozen_cloud_matches_recording_and_detects_edits(
     edits: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
@@ -258,6 +261,7 @@ def test_reverts_send_requests_that_aws_accepts() -> None:
     assert (faults, right) == ([], total)
 
 
+@pytest.mark.slow
 def test_real_aws_responses_are_read_and_compared() -> None:
     fillers = Path(__file__).with_name("child_fillers.json")  # Invented: no parent has children.
     cases = CORPUS / "open" / "aws-responses-2.jsonl"

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from functools import cache
 
 import pytest
 
@@ -15,8 +16,9 @@ from driftwarden.resources.schema import Shape, get_schema, list_known_types
 MAX_DEPTH = 6
 
 
-def iter_readable_fields(type_name: str) -> Iterator[tuple[str, Shape]]:
-    """Yield the top-level fields that the type's service reader, or else Cloud Control, returns."""
+@cache
+def list_readable_fields(type_name: str) -> list[tuple[str, Shape]]:
+    """Return the top-level fields that the type's service reader, or else Cloud Control, returns."""
     schema, spec = get_schema(type_name), find_service_reader(type_name)
     assert schema
     if spec and spec.calls:
@@ -25,7 +27,7 @@ def iter_readable_fields(type_name: str) -> Iterator[tuple[str, Shape]]:
     else:
         names = [name for name in schema.root.properties if spec or (name,) not in schema.write_only]
         names += declaration.non_schema_fields if (declaration := get_declaration(type_name)) else ()
-    return ((name, schema.root.get_field(name)) for name in names)
+    return [(name, schema.root.get_field(name)) for name in names]
 
 
 def matches(name: str, shape: Shape, pattern: Sequence[str], depth: int = 0) -> bool:
@@ -53,6 +55,6 @@ def test_each_path_names_a_field_that_a_reader_returns(rule: BuiltinRule) -> Non
     unreadable = [
         path
         for path in rule.paths.split()
-        if not any(matches(*field, path.split(".")) for name in types for field in iter_readable_fields(name))
+        if not any(matches(*field, path.split(".")) for name in types for field in list_readable_fields(name))
     ]
     assert not unreadable, f"{rule.types}: {unreadable}"

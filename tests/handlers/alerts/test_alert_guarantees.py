@@ -252,6 +252,7 @@ class TestCorruptObjects:
         assert edit(stack, "PutObject reports/", Queue=5)
         assert stack.objects[key] == b"{"
 
+    @pytest.mark.sweep(5)
     @pytest.mark.parametrize(
         ("key", "garbage"), [(HISTORY, FUTURE), (HISTORY, ""), (SNAPSHOT, {}), (LEASE, FUTURE), (LEASE, "z")]
     )

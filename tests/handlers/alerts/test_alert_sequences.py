@@ -36,6 +36,8 @@ from tests.handlers.alerts.watched_stack import (
     WatchedStack,
 )
 
+pytestmark = pytest.mark.slow
+
 VALUES = (
     dict.fromkeys(LOCATIONS, (0, 1, 2))
     | dict.fromkeys(MANAGED, (0, 1, 1))

@@ -124,6 +124,7 @@ def test_retried_decision_is_recorded_once(gate: Any, connection: LossyConnectio
     assert (2 if after else 5) < number < 99
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
 def test_retried_execution_finishes_without_duplicate_writes(
     gate: Any, connection: LossyConnection, after: bool

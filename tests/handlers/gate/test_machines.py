@@ -365,7 +365,14 @@ class TestWithRealHandlers:
         forged_run = interpreter.start("run", forged, name=f"{plan['planId']}-2")
         assert interpreter.wait_for_end(forged_run)["error"] == "UnverifiedInvocationError"
         assert "execute" not in interpreter.calls
-        kinds = [json.loads(notification["Message"])["kind"] for notification in gate.harness.alerts()]
+        kinds: list[str] = []
+
+        def receive_all() -> bool:
+            kinds.extend(json.loads(envelope["Message"])["kind"] for envelope in gate.harness.alerts())
+            return len(kinds) >= 3
+
+        # The other executions may still be publishing.
+        interpreter.wait_until(receive_all)
         assert sorted(kinds) == ["approvalRequested", "callRefused", "callRefused"]
 
 

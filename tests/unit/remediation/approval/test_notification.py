@@ -144,6 +144,7 @@ class TestApprovalNotification:
         assert size < SNS_LIMIT
         assert size + size / shown > MAX_BYTES
 
+    @pytest.mark.slow
     def test_warnings_take_priority(self, approval: Make, content: Make, links: NotificationLinks) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
         without_warnings = [make_resource(f"A{n:03}", changes=long) for n in range(300)]
@@ -160,6 +161,7 @@ class TestApprovalNotification:
         assert payload["resources"][0]["logicalId"] == plan.plan.resources[0].logical_id
         assert count_hidden_warnings(notification) == 0
 
+    @pytest.mark.slow
     def test_omitted_items_are_counted_by_kind(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
