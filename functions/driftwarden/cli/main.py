@@ -29,6 +29,7 @@ from driftwarden.cli.options import (
     list_scan_arguments,
     load_fleet,
     remediation_options,
+    reports_option,
     stack_region_option,
 )
 from driftwarden.cli.predeploy import predeploy
@@ -284,16 +285,21 @@ def list_stacks(
 @click.argument("stack")
 @click.argument("logical_id")
 @stack_region_option
+@reports_option
+@deployment_option
 @connection_options
 @click.pass_obj
 def read(
     redactor: Redactor, /, *, stack: str, logical_id: str, stack_region: str | None, **options: Any
 ) -> int:
     """Print the live properties of one recorded resource."""
-    from driftwarden.cli.commands import inspect
+    from driftwarden.cli.commands import inspect, scanner_data
 
+    session = create_session(redactor, options)
+    bucket = scanner_data.find_reports_bucket(session, options["reports_bucket"], options["deployment"])
+    settings = scanner_data.add_snapshots(session, ScanSettings(), bucket)
     return inspect.print_live_properties(
-        create_session(redactor, options), stack, logical_id, stack_region=stack_region
+        session, stack, logical_id, stack_region=stack_region, settings=settings
     )
 
 

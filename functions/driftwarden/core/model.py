@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum, StrEnum
@@ -227,6 +227,7 @@ class StackState:
     `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
     a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
     not be loaded. `is_own` marks a stack of a Driftwarden deployment, which is never reverted.
+    `list_relatives` is `StackSource.list_relatives` for this stack.
     """
 
     ref: StackRef
@@ -238,6 +239,9 @@ class StackState:
     foreign_regions: frozenset[str] = frozenset()
     other_stacks: OtherStacks = field(default=NO_OTHER_STACKS, compare=False, repr=False)
     warnings: tuple[str, ...] = ()
+    list_relatives: Callable[[], Mapping[StackRef, Callable[[], StackState]]] = field(
+        default=dict, compare=False, repr=False
+    )
     acceptances_error: str = ""
     tags: Mapping[str, str] = field(default_factory=dict)
     is_own: bool = False

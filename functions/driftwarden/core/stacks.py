@@ -42,6 +42,11 @@ class StackRef:
         return tuple(self.name.rsplit("~", depth)[0] for depth in range(self.name.count("~") + 1))
 
     @property
+    def root(self) -> StackRef:
+        """The top-level stack in which this one is nested, or the stack itself."""
+        return StackRef(self.lineage[-1], self.region, self.source)
+
+    @property
     def is_centrally_managed(self) -> bool:
         """Whether the name is one that `cdk bootstrap`, StackSets or Service Catalog give their stacks."""
         return self.source == SourceKind.CLOUDFORMATION and self.name.startswith(

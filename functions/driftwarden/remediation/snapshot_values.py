@@ -82,7 +82,9 @@ def find_snapshot_refusal(
 def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> bool:
     record, live, name = result.record, result.live or {}, str(item.path[0])
     prop = get_root_context(record.resource_type).get_child(name)
-    record = replace(scanner.state.records[record.logical_id], observed=None)
+    # The scanned record adds what the template implies, but has accepted values in place of declared ones.
+    properties = {**record.properties, **scanner.state.records[record.logical_id].properties}
+    record = replace(record, properties=properties, observed=None)
     tags = [(name, key) for key in record.stack_tags if prop.is_resource_tags]
     record = replace(record, properties=add_stack_tags(record, tags))
     template = resolve_baseline(record, scanner.state, scanner.resolver).values

@@ -56,6 +56,7 @@ from driftwarden.secrets import (
     resolve_baseline,
 )
 from driftwarden.secrets.findings import mask_path
+from driftwarden.secrets.moved import mask_moved_secrets
 
 log = logging.getLogger(__name__)
 
@@ -76,6 +77,7 @@ class ResourceScanResult:
         code_check: Set once the code was compared with the template (see `scan/code.py`).
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
+        secret_values: The live values at secret paths.
         without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
     """
 
@@ -93,6 +95,7 @@ class ResourceScanResult:
     code_check: CodeCheck | None = None
     decisions: tuple[Decision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""
+    secret_values: tuple[str, ...] = field(default=(), repr=False)
     without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
 
     @property
@@ -269,7 +272,7 @@ class ResourceScanner:
     def _build_result(
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
-        register_live_secrets(live, record, resolved)
+        secret_values = register_live_secrets(live, record, resolved)
         expected = ExpectedStateBuilder(
             live=live,
             context=self.context,
@@ -309,7 +312,8 @@ class ResourceScanner:
             record=expected.record,
             resource=resource,
             differences=tuple(differences),
-            resolved_baseline=resolved,
+            resolved_baseline=mask_moved_secrets(resolved, record.resource_type, live),
+            secret_values=secret_values,
             live=live,
             read_context=read_context,
             decisions=tuple(decisions or ()),

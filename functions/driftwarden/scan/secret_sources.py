@@ -1,4 +1,4 @@
-"""Read resources outside a partial scan to learn which values are secret.
+"""Read resources outside a partial scan, and in related stacks, to learn which values are secret.
 
 A NoEcho value or a manually added password exists only in AWS. A copy of it in a selected resource can be
 masked only if the resource that identifies it as a secret is read too.
@@ -6,16 +6,21 @@ masked only if the resource that identifies it as a secret is read too.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import ResourceState, StackRef, StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.jobs import scan_resources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.references import may_contain_secrets
+
+log = logging.getLogger(__name__)
 
 MAX_EXTRA_READS: Final = 500
 """CloudFormation's limit of resources per stack. Larger stacks may not be readable in one invocation."""
@@ -29,11 +34,37 @@ def read_recorded_sources(scanner: ResourceScanner, only: ResourceSelector) -> N
 def read_other_sources(
     scanner: ResourceScanner, only: ResourceSelector, results: Sequence[ResourceScanResult]
 ) -> None:
-    """Register the live secrets of the other unselected resources, if `results` could contain one."""
-    if only and _has_free_text(results):
+    """Register the live secrets of related stacks and unselected resources, if `results` may hold one."""
+    if not _has_free_text(results):
+        return
+    read_relatives(scanner)
+    if only:
         others = [record for record in _list_unselected(scanner, only) if not _has_secrets(record)]
         others.sort(key=lambda record: "Environment" not in record.baseline)
         _read(scanner, others[:MAX_EXTRA_READS])
+
+
+def list_relatives(state: StackState) -> Mapping[StackRef, Callable[[], StackState]]:
+    """Return a loader for each other stack with the same root stack. Raises StateError."""
+    has_nested = any(
+        record.resource_type == "AWS::CloudFormation::Stack" for record in state.records.values()
+    )
+    return state.list_relatives() if has_nested or len(state.ref.lineage) > 1 else {}
+
+
+def read_relatives(scanner: ResourceScanner) -> None:
+    """Register the live secrets of the stacks with the same root stack, once per redactor."""
+    ref, sources = scanner.state.ref, scanner.resolver.redactor.sources
+    if ("live", ref.root) in sources:
+        return
+    sources.add(("live", ref.root))
+    try:
+        for state in (load() for load in list_relatives(scanner.state).values()):
+            context = replace(scanner.context, stack=state.ref.name, siblings=state.records)
+            records = list(filter(_has_secrets, state.records.values()))
+            _read(replace(scanner, state=state, context=context), records)
+    except StateError as error:
+        log.warning("Not all stacks related to %s were searched for secrets: %s", ref.name, error)
 
 
 def _list_unselected(scanner: ResourceScanner, only: ResourceSelector) -> list[ResourceState]:

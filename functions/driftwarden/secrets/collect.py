@@ -61,27 +61,35 @@ def collect_recorded_credentials(record: ResourceState) -> list[str]:
     return credentials
 
 
-def register_live_secrets(live: Properties, record: ResourceState, baseline: ResolvedBaseline) -> None:
+def register_live_secrets(
+    live: Properties, record: ResourceState, baseline: ResolvedBaseline
+) -> tuple[str, ...]:
     """Add the credentials and secret-path values in live properties to the baseline's redactor.
 
     Args:
         live: Unmasked properties read from AWS.
         record: The resource's state.
         baseline: Supplies the secret paths. Its redactor is modified in place.
+
+    Returns:
+        The values that are secret because of their position.
     """
     credentials: list[str] = []
     _collect(live, credentials)
     credentials += _iter_type_specific_credentials(live, record)
     if may_contain_secrets(record):
         credentials += filter(_is_redactable, _iter_secret_keys(record.properties, live))
+    values: list[str] = []
     if baseline.mask is not None:
-        credentials += filter(_is_redactable, _iter_masked_strings(live, baseline.mask))
-        credentials += filter(_is_redactable, extract_interpolated_secrets(record.properties, live))
-    for value in credentials:
+        values += filter(_is_redactable, _iter_masked_strings(live, baseline.mask))
+        values += filter(_is_redactable, extract_interpolated_secrets(record.properties, live))
+    for value in (*credentials, *values):
         baseline.redactor.add(value)
     if record.no_echo_patterns:
         for value in filter(_is_redactable, _iter_no_echo_values(live, record, baseline.mask)):
             baseline.redactor.add_no_echo(value)
+            values.append(value)
+    return tuple(values)
 
 
 def _iter_no_echo_values(live: Properties, record: ResourceState, mask: SecretMask | None) -> Iterator[str]:
@@ -250,11 +258,14 @@ def _iter_masked_strings(
 ) -> Iterator[str]:
     """Yield the strings at the mask's secret paths.
 
-    List elements that cannot be paired with recorded ones are included only if the whole recorded list is
-    secret. With `include_uncertain`, they are included unless they equal a recorded non-secret element.
+    Among objects without names, such as a policy's statements, any can be the secret one, so only the
+    recorded strings are left out. Other elements that cannot be paired with recorded ones are included if the
+    whole list is secret or, with `include_uncertain`, unless they equal a recorded non-secret element.
     """
     if mask is None:
         return
+    if isinstance(value, str) and not mask.secret:
+        value = parse_embedded_json(value) or value
     if mask.secret:
         yield from iter_strings(value)
     elif isinstance(value, Mapping):
@@ -264,10 +275,15 @@ def _iter_masked_strings(
                     item, mask.get_child(key), include_uncertain=include_uncertain
                 )
     elif isinstance(value, list) and mask.elements:
+        recorded = (
+            set()
+            if include_uncertain or index_by_identity(mask.elements)
+            else {*iter_strings([raw for raw, _ in mask.elements])}
+        )
         for item in value:
-            yield from _iter_masked_strings(
-                item, _get_element_mask(item, mask, include_uncertain), include_uncertain=include_uncertain
-            )
+            element_mask = _get_element_mask(item, mask, include_uncertain)
+            texts = _iter_masked_strings(item, element_mask, include_uncertain=include_uncertain)
+            yield from (text for text in texts if text not in recorded)
     elif include_uncertain:
         yield from iter_strings(value)
 
@@ -279,15 +295,6 @@ def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> S
         identity = item.get(name)
         if not include_uncertain or identity in masks:
             return masks.get(identity) if isinstance(identity, str) else None
-    if include_uncertain:
-        return (
-            None
-            if item in mask.safe_elements
-            else merge_all_masks(element_mask for _, element_mask in mask.elements)
-        )
-    element_masks = [element_mask for _, element_mask in mask.elements]
-    return (
-        FULL_MASK
-        if all(element_mask is not None and element_mask.secret for element_mask in element_masks)
-        else None
-    )
+    if not (include_uncertain or isinstance(item, Mapping) or all(child for _, child in mask.elements)):
+        return None
+    return None if item in mask.safe_elements else merge_all_masks(child for _, child in mask.elements)

@@ -13,6 +13,7 @@ import json
 import secrets
 import threading
 from collections.abc import Iterable, Mapping
+from itertools import product
 from typing import Any, Final, TypeVar
 
 from driftwarden.aws.console import decode_console_url
@@ -24,6 +25,7 @@ from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decodin
 from driftwarden.secrets.encodings import generate_variants
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH, is_distinctive
 from driftwarden.secrets.escapes import iter_unescaped
+from driftwarden.secrets.hashes import HashMatcher
 from driftwarden.secrets.matcher import MultiStringMatcher, Span, merge_spans, replace_spans
 from driftwarden.secrets.parts import split_secret
 from driftwarden.secrets.patterns import mask_text_credentials
@@ -38,15 +40,14 @@ class Redactor:
 
     Recorded dynamic references stay readable, even if a secret's value occurs in them. Low-entropy secrets
     are not searched for; `build_finding` masks those by path.
+
+    Attributes:
+        sources: Names what was already searched for secrets, so that nested stacks do not repeat it.
     """
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._added: set[tuple[str, str]] = set()
-        self._known_values: set[str] = set()
-        self._matcher = MultiStringMatcher()
-        self._references: set[str] = set()
-        self._fingerprint_key = secrets.token_bytes(_KEY_BYTES)
+        self._lock = threading.RLock()
+        self.clear()
 
     def add(self, secret: str, name: str = "") -> None:
         """Register a secret for redaction.
@@ -71,6 +72,30 @@ class Redactor:
             with self._lock:
                 self._add_variants(value)
 
+    def add_hashes(self, hashes: HashMatcher) -> None:
+        """Register secrets by their hashes. Each is added as plaintext when it is first found in a text."""
+        with self._lock:
+            self._hashes.append(hashes)
+            self._searched.clear()
+            # Most are still live, and then no text has to be hashed.
+            for value in list(self._known_values):
+                self._add_hashed_secrets(value)
+
+    def _add_hashed_secrets(self, text: str) -> None:
+        if not self._hashes or len(text) < MIN_SECRET_LENGTH:
+            return
+        with self._lock:
+            if hash(text) in self._searched:
+                return
+            self._searched.add(hash(text))
+            decoded = [
+                *(item for _, item in iter_base64_texts(text)),
+                *(item for item, _ in iter_unescaped(text)),
+            ]
+            for hashes, form in product(self._hashes, (text, *decoded)):
+                for secret in hashes.find_new(form):
+                    self.add_no_echo(secret)
+
     def _add_variants(self, secret: str) -> None:
         for variant in generate_variants(secret):
             if len(variant) >= MIN_SECRET_LENGTH:
@@ -84,10 +109,13 @@ class Redactor:
     def clear(self) -> None:
         """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
-            self._added = set()
-            self._known_values = set()
+            self.sources: set[object] = set()
+            self._added: set[tuple[str, str]] = set()
+            self._known_values: set[str] = set()
             self._matcher = MultiStringMatcher()
-            self._references = set()
+            self._hashes: list[HashMatcher] = []
+            self._searched: set[int] = set()
+            self._references: set[str] = set()
             self._fingerprint_key = secrets.token_bytes(_KEY_BYTES)
 
     def redact_text(self, text: str) -> str:
@@ -126,6 +154,7 @@ class Redactor:
         if isinstance(value, list | tuple):
             return [self.redact(item) for item in value]
         if isinstance(value, int | float) and not isinstance(value, bool):
+            self._add_hashed_secrets(str(value))
             return MASK if str(value) in self._known_values and is_distinctive(str(value)) else value
         return value
 
@@ -178,6 +207,7 @@ class Redactor:
 
     def _find_secret_spans(self, text: str) -> list[Span]:
         """Find secrets in the raw text, in Base64 runs, and under up to three layers of escaping."""
+        self._add_hashed_secrets(text)
         spans = self._matcher.find(text)
         if self._known_values and len(text) >= MIN_SECRET_LENGTH:
             if needs_base64_decoding(text):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Protocol, TypeAlias
 
 from driftwarden.core.ignore_rules import FileRule
@@ -33,6 +34,11 @@ class StackSource(Protocol):
 
     def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
         """Return the stacks nested in `ref`, at any depth."""
+
+    def list_relatives(self, ref: StackRef) -> dict[StackRef, Callable[[], StackState]]:
+        """Return a loader for each other stack that has the same root stack as `ref`."""
+        refs = (ref.root, *self.list_nested(ref.root))
+        return {other: partial(self.load, other) for other in refs if other != ref}
 
     def select(
         self,

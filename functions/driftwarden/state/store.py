@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 import orjson
@@ -146,7 +147,9 @@ class StateStore(StackSource):
         """Load a stack's state with its JSON document, for use with `save`. Raises like `load`."""
         stored, document = self._fetch(ref)
         state = read_document(document, ref, self._build_origin(stored))
-        state = replace(state, other_stacks=self.get_other_stacks(ref))
+        state = replace(
+            state, other_stacks=self.get_other_stacks(ref), list_relatives=partial(self.list_relatives, ref)
+        )
         state = self.control.attach_acceptances(state)
         return StateDocument(
             document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-import plan_revert.handler
 from driftwarden.core.errors import (
     ServiceUnavailableError,
     UnknownPlan,
     UnverifiedInvocationError,
     UsageError,
 )
+from driftwarden.remediation.approval.review import build_review
 from tests.handlers.gate.conftest import get_tags, open_request
 
 FIRST, SECOND = "Blue7-Harbor-Quartz-91", "Green4-Meadow-Slate-27"
@@ -99,8 +99,9 @@ def test_stored_data_does_not_depend_on_the_secret_alone(edited: Any) -> None:
 def test_review_that_differs_from_the_plan_cannot_be_approved(
     gate: Any, monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]
 ) -> None:
-    build = plan_revert.handler.build_review
-    monkeypatch.setattr(plan_revert.handler, "build_review", lambda *arguments: build(*arguments) | forged)
+    monkeypatch.setattr(
+        "plan_revert.handler.build_review", lambda *arguments: build_review(*arguments) | forged
+    )
     gate.drift("Orders")
     plan = gate.plan()
     with pytest.raises((UnverifiedInvocationError, UsageError)):

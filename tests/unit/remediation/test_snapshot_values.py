@@ -58,6 +58,7 @@ def attribute(value: str) -> Properties:
     [
         (QUEUE, {"DelaySeconds": 9}, ("DelaySeconds",), 0, {}),
         (QUEUE, {"SqsManagedSseEnabled": False}, ("SqsManagedSseEnabled",), True, {}),
+        (FUNCTION, {"TracingConfig": {"Mode": "Active"}}, ("TracingConfig", "Mode"), "PassThrough", {}),
         (FUNCTION, {"EphemeralStorage": {"Size": 2048}}, ("EphemeralStorage",), {"Size": 512}, {}),
         (BUCKET, lifecycle(RULE | {"ExpirationInDays": 1}), RULES, [RULE], lifecycle(RULE)),
         (

@@ -61,12 +61,13 @@ from driftwarden.secrets import (
     register_live_secrets,
     resolve_baseline,
 )
+from driftwarden.secrets.moved import mask_moved_secrets
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 from driftwarden.state.selection import suggest_names
 
 
 def print_live_properties(
-    session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None
+    session: CommandSession, stack: str, logical_id: str, *, stack_region: str | None, settings: ScanSettings
 ) -> int:
     """Print the live properties of one resource as JSON, with secrets masked.
 
@@ -80,12 +81,13 @@ def print_live_properties(
     record = get_readable_resource(state, logical_id)
     access = ReadAccess(region=state.ref.region, clients=session.clients, rate_limiter=RateLimiter())
     resolver = LiveResolver(session.clients, session.redactor)
-    # Register secrets first: the response or an error may contain a secret of any resource in the stack.
-    resolver.register_stack_secrets(state)
+    # The response or an error may contain any of the stack's secrets, which a scan collects.
+    scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
     baseline = resolve_baseline(record, state, resolver)
     match read_resource(record, access, state.records, baseline.template_values):
         case LiveResource(properties):
             register_live_secrets(properties, record, baseline)
+            baseline = mask_moved_secrets(baseline, record.resource_type, properties)
             session.out.print_json(
                 {name: mask_value((name,), value, baseline, record) for name, value in properties.items()}
             )

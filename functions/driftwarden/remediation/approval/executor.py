@@ -200,9 +200,8 @@ def _revalidate_task(
     unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
     reasons = (_find_conflict(task.step, step, refused), _find_conflict(task.removal, removal, unreadable))
     conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
-    if not conflict and not all(
-        map(has_requested_values, filter(None, (task.step and step, task.removal and removal)))
-    ):
+    approved: list[PlanEntry | None] = [task.step and step, task.removal and removal]
+    if not conflict and not all(has_requested_values(entry) for entry in approved if entry):
         conflict = "a masked value changed, or the request has no digest of it"
     remaining = replace(
         task,

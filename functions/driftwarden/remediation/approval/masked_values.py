@@ -41,7 +41,8 @@ def digest_masked_values(plan: PlanContent, clients: Clients, key_arn: str | Non
     Raises:
         ServiceUnavailableError: kms:GenerateDataKey failed.
     """
-    messages = [text for entry in (*plan.resources, *plan.removals) if (text := _describe_values(entry))]
+    entries: list[PlanEntry] = [*plan.resources, *plan.removals]
+    messages = list(filter(None, map(_describe_values, entries)))
     if not (messages and key_arn):
         return MaskedValueDigests()
     response = _call_kms(clients, "generate_data_key", plan.id, KeyId=key_arn, NumberOfBytes=_KEY_BYTES)

@@ -2,13 +2,16 @@
 
 import hashlib
 import json
-from typing import Annotated, Any, Literal, Self, TypeAlias
+from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
 from pydantic import Field
 
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.secrets.hashes import HASH_PATTERN
+
+MAX_SECRET_HASHES: Final = 500
 
 StoredPath: TypeAlias = Annotated[tuple[str | int, ...], Field(min_length=1)]
 
@@ -102,7 +105,8 @@ class StackSnapshot(VersionedModel):
     """Resource snapshots by logical id.
 
     `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret. `id` stays
-    the same across updates, so a different one shows that the earlier values were lost.
+    the same across updates, so a different one shows that the earlier values were lost. `secrets` has keyed
+    hashes of the values that were seen at secret paths, the most recent first.
     """
 
     schema_version: Literal[1] = 1
@@ -112,6 +116,9 @@ class StackSnapshot(VersionedModel):
     encrypted_key: str = Field(
         default="",
         pattern=r"^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$",
+    )
+    secrets: tuple[Annotated[str, Field(pattern=HASH_PATTERN)], ...] = Field(
+        default=(), max_length=MAX_SECRET_HASHES
     )
     resources: dict[str, ResourceSnapshot]
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from base64 import b64decode
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -19,8 +18,9 @@ from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot
-from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
-from driftwarden.scan.snapshots.store import build_encryption_context, load_backup
+from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.snapshots.secret_hashes import SecretHashes, decrypt_key
+from driftwarden.scan.snapshots.store import load_backup
 
 NOT_CHECKED = "Changes that only a snapshot shows, such as replaced code, were not checked."
 
@@ -31,12 +31,12 @@ class SnapshotReader:
 
     Attributes:
         warn: Called with a message if a snapshot or its key is unavailable.
-        key_clients: Clients for decrypting the HMAC key. If None, hashed secrets are not compared.
+        key_clients: Clients for decrypting the HMAC key.
     """
 
     bucket: ReportBucket
     warn: Callable[[str], None]
-    key_clients: Clients | None = None
+    key_clients: Clients
 
     def compare(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
@@ -54,37 +54,40 @@ class SnapshotReader:
         key = build_snapshot_key(stack)
         stored = self.bucket.get(key)
         name, uri = format_stack_name(scanner.state.ref), format_s3_uri(self.bucket.name, key)
+        hashes = SecretHashes(scanner, self.bucket, self.key_clients)
         try:
             snapshot: StackSnapshot | None = StackSnapshot.parse(stored[0] if stored else b"")
         except InvalidObjectError as error:
             if error.is_newer:
                 self.warn(f"{uri} {error}. {NOT_CHECKED} Nothing is removed from stack {name}.")
                 blocker = f"the stack's snapshot {error}"
+                hashes.mask_unchecked(results)
                 return [replace(result, removal_blocker=blocker) for result in results]
             snapshot = load_backup(self.bucket, stack)
+        get_key = cache(lambda: self._load_key(snapshot.encrypted_key if snapshot else "", stack))
+        hashes.load(snapshot, get_key)
+
+        def hash_secret(value: bytes) -> str | None:
+            return create_hasher(data_key)(value) if (data_key := get_key()) else None
+
         if snapshot is None:
             problem = "is malformed" if stored else "does not exist, or you may not read it"
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")
-            return results
-        load_hasher = cache(lambda: self._load_hasher(snapshot.encrypted_key, stack))
-
-        def hash_secret(value: bytes) -> str | None:
-            return hasher(value) if (hasher := load_hasher()) else None
-
-        differ = SnapshotDiffer(scanner=scanner, hasher=hash_secret, now=format_timestamp(datetime.now(UTC)))
-        return [result for result, _ in differ.diff_all(results, snapshot.resources)]
-
-    def _load_hasher(self, encrypted_key: str, stack: StackId) -> SecretHasher | None:
-        if not encrypted_key or self.key_clients is None:
-            return None
-        try:
-            response = self.key_clients.retrying_client("kms").decrypt(
-                CiphertextBlob=b64decode(encrypted_key), EncryptionContext=build_encryption_context(stack)
+        else:
+            differ = SnapshotDiffer(
+                scanner=scanner, hasher=hash_secret, now=format_timestamp(datetime.now(UTC))
             )
+            results = [result for result, _ in differ.diff_all(results, snapshot.resources)]
+        hashes.mask_unchecked(results)
+        return results
+
+    def _load_key(self, encrypted_key: str, stack: StackId) -> bytes | None:
+        try:
+            return decrypt_key(self.key_clients, stack, encrypted_key) if encrypted_key else None
         except AWS_ERRORS as error:
             self.warn(
                 f"secret values were not compared with the snapshot of stack {stack.name} "
-                f"({format_aws_error(error)}). Allow kms:Decrypt on the deployment's key."
+                f"({format_aws_error(error)}), so changed texts may be masked. Allow kms:Decrypt on the "
+                "deployment's key."
             )
             return None
-        return create_hasher(response["Plaintext"])

@@ -6,12 +6,12 @@ corrupt. If both are unusable, it is captured again under a new id.
 
 from __future__ import annotations
 
-from base64 import b64decode, b64encode
+from base64 import b64encode
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any, Final
+from typing import Final
 from uuid import uuid4
 
 from driftwarden.aws.clients import Clients
@@ -30,9 +30,11 @@ from driftwarden.reports.storage.keys import (
 )
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.secret_sources import read_relatives
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot
-from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
+from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.snapshots.secret_hashes import SecretHashes, build_encryption_context, decrypt_key
 
 _KEY_BYTES: Final = 32
 
@@ -66,22 +68,30 @@ class SnapshotStore:
             then has the reason.
         """
         state = scanner.state
+        hashes = SecretHashes(scanner, self._bucket, self._clients)
         try:
             self._load(scanner)
+            hashes.load(self._before, lambda: self._key)
+            if self._before is None:
+                read_relatives(scanner)  # They may have no snapshot either.
             stored = self._before.resources if self._before else {}
             differ = SnapshotDiffer(
                 scanner=scanner, hasher=self._hash_secret, now=format_timestamp(datetime.now(UTC))
             )
             diffs = differ.diff_all(results, stored)
+            secrets = hashes.update(self._before.secrets if self._before else (), results, lambda: self._key)
         except PublishError as error:
             self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
+            hashes.mask_unchecked(results)
             return results
+        hashes.mask_unchecked([result for result, _ in diffs])
         resources = {**stored, **{result.record.logical_id: snapshot for result, snapshot in diffs}}
         self._after = StackSnapshot(
             id=(self._before and self._before.id) or uuid4().hex,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._data_key or (self._before.encrypted_key if self._before else ""),
+            secrets=secrets,
             resources={
                 name: snapshot
                 for name, snapshot in resources.items()
@@ -145,20 +155,20 @@ class SnapshotStore:
             return None
 
     def _hash_secret(self, value: bytes) -> str | None:
-        return None if self._hasher is None else self._hasher(value)
+        return None if self._key is None else create_hasher(self._key)(value)
 
     @cached_property
-    def _hasher(self) -> SecretHasher | None:
-        """The secret hasher, created on first use because most stacks need no KMS call."""
+    def _key(self) -> bytes | None:
+        """The HMAC key, fetched on first use because most stacks need no KMS call."""
         encrypted_key = self._before.encrypted_key if self._before else ""
         if self._kms_key is None:
             if encrypted_key:
                 raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
             return None
         try:
-            return create_hasher(
-                self._decrypt_data_key(encrypted_key) if encrypted_key else self._generate_data_key()
-            )
+            if encrypted_key:
+                return decrypt_key(self._clients, self._stack, encrypted_key, KeyId=self._kms_key)
+            return self._generate_data_key(self._kms_key)
         except AWS_ERRORS as error:
             raise PublishError(
                 f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
@@ -166,38 +176,16 @@ class SnapshotStore:
                 f"may use {self._kms_key}."
             ) from error
 
-    def _generate_data_key(self) -> bytes:
-        response = self._kms.generate_data_key(
-            KeyId=self._kms_key,
+    def _generate_data_key(self, kms_key: str) -> bytes:
+        response = self._clients.retrying_client("kms").generate_data_key(
+            KeyId=kms_key,
             NumberOfBytes=_KEY_BYTES,
             EncryptionContext=build_encryption_context(self._stack),
         )
         self._data_key = b64encode(response["CiphertextBlob"]).decode()
         return bytes(response["Plaintext"])
 
-    def _decrypt_data_key(self, encrypted_key: str) -> bytes:
-        response = self._kms.decrypt(
-            KeyId=self._kms_key,
-            CiphertextBlob=b64decode(encrypted_key),
-            EncryptionContext=build_encryption_context(self._stack),
-        )
-        return bytes(response["Plaintext"])
-
-    @property
-    def _kms(self) -> Any:
-        return self._clients.retrying_client("kms")
-
 
 def load_backup(bucket: ReportBucket, stack: StackId) -> StackSnapshot | None:
     """Return the backup of a stack's snapshot, or None if it is missing, inaccessible or corrupt."""
     return parse_snapshot(get_versioned(bucket, build_snapshot_backup_key(stack)).body)
-
-
-def build_encryption_context(stack: StackId) -> dict[str, str]:
-    """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
-    return {
-        "driftwarden": "snapshots",
-        "account": stack.account,
-        "region": stack.region,
-        "stack": stack.qualified_name,
-    }

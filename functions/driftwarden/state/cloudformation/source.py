@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients
@@ -100,7 +101,11 @@ class CloudFormationSource(StackSource):
         return select_stacks(stacks, names=names, all_stacks=all_stacks, nested=nested)
 
     def load(self, ref: StackRef) -> StackState:
-        state = replace(self._load_declared(ref), other_stacks=self.get_other_stacks(ref))
+        state = replace(
+            self._load_declared(ref),
+            other_stacks=self.get_other_stacks(ref),
+            list_relatives=partial(self.list_relatives, ref),
+        )
         return self.control.attach_acceptances(state)
 
     def is_stale(self, state: StackState) -> bool:

@@ -1,0 +1,113 @@
+"""Keeps keyed hashes of a stack's secrets, so that they stay masked when they move or are replaced."""
+
+from __future__ import annotations
+
+import logging
+from base64 import b64decode
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import PublishError, StateError
+from driftwarden.core.model import StackId
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.reports.storage.conditional import get_versioned
+from driftwarden.reports.storage.keys import build_snapshot_key
+from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.secret_sources import list_relatives
+from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
+from driftwarden.secrets import MASK
+from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.hashes import HashMatcher, get_secret_length, hash_secret
+from driftwarden.secrets.parts import split_secret
+from driftwarden.secrets.references import may_contain_secrets
+
+log = logging.getLogger(__name__)
+
+
+class SecretHashes:
+    """Passes the stored hashes of a stack and its relatives to the redactor, for one comparison.
+
+    Call `load` before the comparison, because it decides what is stored as plain text, and `mask_unchecked`
+    after it.
+    """
+
+    def __init__(self, scanner: ResourceScanner, bucket: ReportBucket, key_clients: Clients) -> None:
+        self._scanner = scanner
+        self._redactor = scanner.resolver.redactor
+        self._bucket = bucket
+        self._clients = key_clients
+        has_secrets = any(map(may_contain_secrets, scanner.state.records.values()))
+        # The lengths of the secrets that cannot be searched for. Until a snapshot is loaded, any is possible.
+        self._unchecked = {MIN_SECRET_LENGTH} if has_secrets else set()
+
+    def load(self, snapshot: StackSnapshot | None, get_key: Callable[[], bytes | None]) -> None:
+        """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
+        self._unchecked = set(map(get_secret_length, snapshot.secrets if snapshot else ()))
+        if snapshot and snapshot.secrets and (key := get_key()):
+            self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
+            self._unchecked = set()
+        state = self._scanner.state
+        if (source := ("hashes", state.ref.root)) in self._redactor.sources:
+            return
+        try:
+            for ref in list_relatives(state):
+                self._load_relative(StackId.from_ref(ref, self._scanner.access.clients.account_id))
+        except (PublishError, StateError, *AWS_ERRORS) as error:
+            log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
+            self._unchecked.add(MIN_SECRET_LENGTH)
+        if not self._unchecked:
+            self._redactor.sources.add(source)
+
+    def _load_relative(self, stack: StackId) -> None:
+        snapshot = parse_snapshot(get_versioned(self._bucket, build_snapshot_key(stack)).body)
+        if snapshot and snapshot.secrets:
+            key = decrypt_key(self._clients, stack, snapshot.encrypted_key)
+            self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
+
+    def mask_unchecked(self, results: Sequence[ResourceScanResult]) -> None:
+        """If hashes or their key were unavailable, mask each differing text that could hold a secret."""
+        for result in results if self._unchecked else ():
+            declared = set(iter_strings(result.record.baseline))
+            for item in result.differences:
+                keys = [key for key in item.path[1:] if isinstance(key, str)]
+                for text in {*keys, *iter_strings([item.expected, item.live])} - declared:
+                    # A path identifies its finding, so it is masked only for a text of exactly that length.
+                    is_in_path = any(text in key for key in keys)
+                    if len(text) in self._unchecked or (len(text) > min(self._unchecked) and not is_in_path):
+                        self._redactor.add_no_echo(text)
+
+    def update(
+        self,
+        stored: Sequence[str],
+        results: Sequence[ResourceScanResult],
+        get_key: Callable[[], bytes | None],
+    ) -> tuple[str, ...]:
+        """Return the hashes to store. Beyond the limit, those that were live longest ago are dropped."""
+        parts = {
+            part for result in results for value in result.secret_values for part in split_secret(value, "")
+        }
+        secrets = [part for part in parts if self._redactor.redact_text(part) == MASK != part]
+        key = get_key() if secrets else None
+        current = sorted(hash_secret(key, secret) for secret in secrets) if key else []
+        entries = stored if set(current) <= set(stored) else dict.fromkeys((*current, *stored))
+        return tuple(entries)[:MAX_SECRET_HASHES]
+
+
+def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: Any) -> bytes:
+    """Return the data key of a stack's snapshot. Raises botocore's errors if kms:Decrypt fails."""
+    response = clients.retrying_client("kms").decrypt(
+        CiphertextBlob=b64decode(encrypted_key), EncryptionContext=build_encryption_context(stack), **params
+    )
+    return bytes(response["Plaintext"])
+
+
+def build_encryption_context(stack: StackId) -> dict[str, str]:
+    """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
+    return {
+        "driftwarden": "snapshots",
+        "account": stack.account,
+        "region": stack.region,
+        "stack": stack.qualified_name,
+    }

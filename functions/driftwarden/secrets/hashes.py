@@ -1,0 +1,56 @@
+"""Find secrets in a text when only keyed hashes of them are known."""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
+
+HASH_PATTERN: Final = r"^[1-9]\d{0,4}:[0-9a-f]{4}:[0-9a-f]{32}$"
+"""`length:prefix:digest`. The 16-bit hash of the first characters makes a search one hash per position."""
+
+
+def hash_secret(key: bytes, secret: str) -> str:
+    """Return a secret's entry (see `HASH_PATTERN`). Without the key, it shows only the length."""
+    digest = hmac.new(key, b"secret:" + _encode(secret), "sha256").hexdigest()[:32]
+    return f"{len(secret)}:{_hash_prefix(key, secret, 0)}:{digest}"
+
+
+def get_secret_length(entry: str) -> int:
+    """Return the number of characters of an entry's secret."""
+    return int(entry.partition(":")[0])
+
+
+class HashMatcher:
+    """Finds the secrets of entries that were created with `key`. Not thread-safe."""
+
+    def __init__(self, key: bytes, entries: Iterable[str]) -> None:
+        self._key = key
+        self._pending: defaultdict[str, set[str]] = defaultdict(set)
+        for entry in entries:
+            self._pending[entry.split(":")[1]].add(entry)
+
+    def find_new(self, text: str) -> Iterator[str]:
+        """Yield the secrets in a text that no earlier call has yielded."""
+        if not any(self._pending.values()):
+            return
+        for start in range(len(text) - MIN_SECRET_LENGTH + 1):
+            if entries := self._pending.get(_hash_prefix(self._key, text, start)):
+                for length in set(map(get_secret_length, entries)):
+                    if (entry := hash_secret(self._key, secret := text[start : start + length])) in entries:
+                        entries.remove(entry)
+                        yield secret
+
+
+def _hash_prefix(key: bytes, text: str, start: int) -> str:
+    return hashlib.blake2s(
+        _encode(text[start : start + MIN_SECRET_LENGTH]), key=key, digest_size=2
+    ).hexdigest()
+
+
+def _encode(text: str) -> bytes:
+    return text.encode("utf-8", "surrogatepass")
