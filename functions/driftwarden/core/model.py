@@ -243,6 +243,7 @@ class StackState:
         default=dict, compare=False, repr=False
     )
     acceptances_error: str = ""
+    acceptances_uri: str = ""
     tags: Mapping[str, str] = field(default_factory=dict)
     is_own: bool = False
 

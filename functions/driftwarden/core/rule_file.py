@@ -144,7 +144,7 @@ class _RuleFile(BaseModel):
 
 
 def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
-    """Parse a TOML rule file. `source` names the file in error messages.
+    """Parse a TOML rule file. `source` names the file in errors and reports.
 
     Raises:
         ConfigurationError: The file is invalid. The message gives the line and key of each problem.
@@ -152,10 +152,14 @@ def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, .
     file = parse_toml(text, _RuleFile, source=source, example="docs/exceptions.md")
     kinds = (("ignore", IgnoreRule, file.ignore), ("severity", SeverityRule, file.severity))
     return tuple(
-        rule_class(number=index + 1, line=find_line(text, (kind, index)), **table.to_arguments())
+        rule_class(
+            number=index + 1, line=find_line(text, (kind, index)), source=source, **table.to_arguments()
+        )
         for kind, rule_class, tables in kinds
         for index, table in enumerate(tables)
     ) + tuple(
-        TrustedAccount(number=number, line=find_line(text, ("trusted_accounts",)), account=account)
+        TrustedAccount(
+            number=number, line=find_line(text, ("trusted_accounts",)), source=source, account=account
+        )
         for number, account in enumerate(file.trusted_accounts, 1)
     )

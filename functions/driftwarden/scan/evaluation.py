@@ -14,7 +14,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Suppression, SuppressionKind, counts_as_drift
+from driftwarden.core.findings import Finding, Suppression, SuppressionKind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
@@ -41,6 +41,7 @@ class StackEvaluator:
         self._only = only
         self._rules = RuleMatcher(rules, scanner.state, datetime.now(UTC).date(), usage)
         self._trusted = [rule.account for rule in rules if isinstance(rule, TrustedAccount)]
+        self._rules_source = rules[0].source if rules else ""
 
     def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with rated differences, their findings and the resource's final outcome."""
@@ -76,6 +77,7 @@ class StackEvaluator:
     def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Yield the warnings about rules and ownership for evaluated results."""
         yield from self._rules.warnings
+        yield from self._name_buckets([finding for result in results for finding in result.findings])
         found = [
             (r.record.logical_id, item) for r in results for item in r.differences if not item.suppression
         ]
@@ -87,6 +89,15 @@ class StackEvaluator:
         )
         for reason, entries in groupby(unknown, itemgetter(0)):
             yield f"ownership could not be checked for {', '.join(name for _, name in entries)}. {reason}"
+
+    def _name_buckets(self, findings: Sequence[Finding]) -> Iterator[str]:
+        """Any stack can have a deployment's name and outputs, so the reader must see whose files applied."""
+        kinds = {finding.suppression.kind for finding in findings if finding.suppression}
+        is_rerated = any(finding.severity.built_in_level or self._trusted for finding in findings)
+        if self._rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
+            yield f"findings are ignored or rated by the rules in {self._rules_source}"
+        if SuppressionKind.ACCEPTANCE in kinds and (uri := self._scanner.state.acceptances_uri):
+            yield f"findings are suppressed by the accepted values in {uri}"
 
     @cached_property
     def _classifier(self) -> StackClassifier:

@@ -132,7 +132,7 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
             name: replace(record, acceptances=tuple(e.to_acceptance() for e in document.list_current(record)))
             for name, record in state.records.items()
         }
-        return replace(state, records=records)
+        return replace(state, records=records, acceptances_uri=format_s3_uri(bucket.name, key))
     message = f"Accepted values could not be loaded and may be reported as findings: {problem}"
     return replace(state, acceptances_error=message, warnings=(*state.warnings, message))
 

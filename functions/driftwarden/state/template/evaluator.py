@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from functools import cached_property
 from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown, has_unknown
+from driftwarden.state.template.budget import BudgetExceededError, SizeBudget
 from driftwarden.state.template.functions import PURE_FUNCTIONS, require_list, to_text
 from driftwarden.state.template.inputs import StackInputs
-from driftwarden.state.template.parser import MAX_DEPTH, Template, TemplateError
+from driftwarden.state.template.parser import Template
 from driftwarden.state.template.unknowns import (
     CLOUDFORMATION_MASK,
     OPTIONAL,
@@ -26,9 +28,6 @@ from driftwarden.state.template.unknowns import (
 UNKNOWN_ZONES: Final = format_unknown("GetAZs")
 
 _VARIABLE: Final = re.compile(r"\$\{(!|[^${}]*\})")
-_MAX_OUTPUT_BYTES: Final = 32_000_000
-"""Limits the results of all function calls in a stack, because nested calls can grow exponentially."""
-_BYTES_PER_NODE: Final = 32
 
 
 def is_function(value: Any) -> bool:
@@ -72,7 +71,7 @@ class Evaluator:
         self._get_attribute = get_attribute
         self._get_export = get_export
         self._conditions: dict[str, bool | str] = {}
-        self._remaining_bytes = _MAX_OUTPUT_BYTES
+        self._budget = SizeBudget(template.size)
         self.parameters = {name: self._read_parameter(name, inputs) for name in template.parameters}
         self.parameters |= {**inputs.pseudo_parameters, "AWS::NoValue": ABSENT}
         self._functions: dict[str, Callable[[Any], Any]] = {
@@ -94,18 +93,30 @@ class Evaluator:
     def evaluate(self, value: Any) -> Any:
         """Return a JSON value with tokens for its unknown parts, or ABSENT for `AWS::NoValue`.
 
-        Raises:
-            TemplateError: The results exceed the size limit.
+        A value that exceeds the template's `SizeBudget` is unknown as a whole.
         """
+        try:
+            with self._budget.limit_value():
+                return self._evaluate(value)
+        except BudgetExceededError:
+            token = self._mark("the value", "it exceeds the size limit for evaluating this template")
+            return token + (SECRET if self._may_have_secret else "")
+
+    @cached_property
+    def _may_have_secret(self) -> bool:
+        return SECRET in self.parameters.values() or has_secret(self.template.document)
+
+    def _evaluate(self, value: Any) -> Any:
+        if not isinstance(value, Mapping | list):
+            return self._budget.count(value)
+        self._budget.spend()
         if isinstance(value, list):
-            items = [item for item in map(self.evaluate, value) if item is not ABSENT]
+            items = [item for item in map(self._evaluate, value) if item is not ABSENT]
             return collapse(items) + OPTIONAL if any(map(is_optional, items)) else items
-        if not isinstance(value, Mapping):
-            return value
         if is_function(value):
             name = "Fn::Transform" if len(value) > 1 else next(iter(value))
-            return self._count_value(self._call(name, value[name]))
-        fields = {key: self.evaluate(item) for key, item in value.items()}
+            return self._budget.count(self._call(name, value[name]))
+        fields = {self._budget.count(key): self._evaluate(item) for key, item in value.items()}
         return {key: item for key, item in fields.items() if item is not ABSENT}
 
     def evaluate_condition(self, name: str) -> bool | str:
@@ -153,7 +164,7 @@ class Evaluator:
         try:
             if name in self._functions:
                 return self._functions[name](arguments)
-            values = self.evaluate(arguments)
+            values = self._evaluate(arguments)
             if name not in self._strict_functions:
                 token = self._mark(label, "its deployed result is not available")
                 return token + SECRET if has_secret(values) else token
@@ -191,55 +202,41 @@ class Evaluator:
         name, if_true, if_false = require_list(arguments)
         condition = self.evaluate_condition(name) if isinstance(name, str) else self._test(name)
         if isinstance(condition, bool):
-            return self.evaluate(if_true if condition else if_false)
-        branches = [self.evaluate(if_true), self.evaluate(if_false)]
+            return self._evaluate(if_true if condition else if_false)
+        branches = [self._evaluate(if_true), self._evaluate(if_false)]
         if branches[0] == branches[1]:
             return branches[0]
         return collapse([condition, branches]) + (OPTIONAL if any(map(is_optional, branches)) else "")
 
     def _find_in_map(self, arguments: Any) -> Any:
-        name, first, second, *options = map(self.evaluate, require_list(arguments))
+        name, first, second, *options = map(self._evaluate, require_list(arguments))
         if has_unknown([name, first, second]):
             return collapse([name, first, second, options])
         value = get_value(self.template.mappings, tuple(map(to_text, (name, first, second))))
         return dict(options[0]).get("DefaultValue", ABSENT) if value is ABSENT else value
 
     def _select(self, arguments: Any) -> Any:
-        index, items = map(self.evaluate, require_list(arguments))
+        index, items = map(self._evaluate, require_list(arguments))
         if has_unknown(index) or (isinstance(items, str) and has_unknown(items)):
             return collapse([index, items])
         return dict(enumerate(require_list(items)))[int(to_text(index))]
 
     def _join(self, arguments: Any) -> str:
-        delimiter, items = map(self.evaluate, require_list(arguments))
+        delimiter, items = map(self._evaluate, require_list(arguments))
         if isinstance(items, str) and has_unknown(items):
             return collapse([delimiter, items])
-        self._count_bytes(len(to_text(delimiter)) * len(items))
+        self._budget.spend(len(to_text(delimiter)) * len(items))
         return to_text(delimiter).join(map(to_text, require_list(items)))
 
     def _substitute(self, arguments: Any) -> str:
         text, declared = arguments if isinstance(arguments, list) else (arguments, {})
-        variables = {name: self.evaluate(item) for name, item in dict(declared).items()}
+        variables = {name: self._evaluate(item) for name, item in dict(declared).items()}
 
         def replace(match: re.Match[str]) -> str:
             if match[1] == "!":
                 return "${"
             name = match[1][:-1].strip()
-            value = self._count_value(variables[name] if name in variables else self._resolve_name(name))
+            value = self._budget.count(variables[name] if name in variables else self._resolve_name(name))
             return "" if value is ABSENT else to_text(value).replace(OPTIONAL, "")
 
-        return _VARIABLE.sub(replace, to_text(self.evaluate(text)))
-
-    def _count_value(self, value: Any, depth: int = 0) -> Any:
-        if depth > MAX_DEPTH:
-            raise TemplateError("The template's functions produce a value that is nested too deeply.")
-        self._count_bytes(_BYTES_PER_NODE + (len(value) if isinstance(value, str) else 0))
-        if isinstance(value, Mapping | list):
-            for item in (*value, *value.values()) if isinstance(value, Mapping) else value:
-                self._count_value(item, depth + 1)
-        return value
-
-    def _count_bytes(self, count: int) -> None:
-        self._remaining_bytes -= count
-        if self._remaining_bytes < 0:
-            raise TemplateError(f"The template's functions produce more than {_MAX_OUTPUT_BYTES:,} bytes.")
+        return _VARIABLE.sub(replace, to_text(self._evaluate(text)))

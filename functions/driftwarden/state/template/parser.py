@@ -39,7 +39,10 @@ class TemplateError(StateUnreadable):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Template:
-    """The sections of a template, with functions in their long form. Each resource has a `Type`."""
+    """The sections of a template, with functions in their long form. Each resource has a `Type`.
+
+    `size` is about the number of bytes that were written, before any YAML alias was expanded.
+    """
 
     resources: Mapping[str, Mapping[str, Any]] = field(repr=False)
     parameters: Mapping[str, Mapping[str, Any]] = field(repr=False)
@@ -47,6 +50,7 @@ class Template:
     conditions: Mapping[str, Any] = field(repr=False)
     mappings: Mapping[str, Any] = field(repr=False)
     document: Mapping[str, Any] = field(repr=False)
+    size: int = 0
 
     @property
     def has_macros(self) -> bool:
@@ -74,13 +78,14 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
         conditions=_get_section(document, "Conditions"),
         mappings=_get_section(document, "Mappings"),
         document=document,
+        size=len(body) if isinstance(body, str) else _measure(document),
     )
 
 
 def parse_document(body: Any) -> Any:
     """Parse JSON or YAML text, or take a parsed value, within a template's limits. Raises TemplateError."""
     document = _parse_text(body) if isinstance(body, str) else body
-    _check_size(document)
+    _measure(document)
     return document
 
 
@@ -106,7 +111,8 @@ def _get_typed_entries(document: Mapping[str, Any], section: str) -> dict[str, M
     return entries
 
 
-def _check_size(document: Any) -> None:
+def _measure(document: Any) -> int:
+    """Return the approximate length of the document as JSON. Raise TemplateError if it exceeds a limit."""
     nodes = characters = 0
     pending = [(document, 0)]
     while pending:
@@ -121,6 +127,7 @@ def _check_size(document: Any) -> None:
             raise TemplateError(_TOO_DEEP)
         if nodes > _MAX_NODES or characters > _MAX_CHARACTERS:
             raise TemplateError(_TOO_LARGE)
+    return characters + 3 * nodes
 
 
 def _parse_text(text: str) -> Any:

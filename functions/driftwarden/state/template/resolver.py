@@ -31,7 +31,7 @@ class TemplateResolver:
     """Resolves the resources of one stack on demand, and caches the results. Not thread-safe.
 
     A value that cannot be resolved becomes a token (see `core/unknown_values.py`). The public methods raise
-    `TemplateError` only if the template exceeds a limit.
+    `TemplateError` only if a chain of references is too long.
     """
 
     def __init__(self, template: Template, inputs: StackInputs, lookups: Lookups | None = None) -> None:

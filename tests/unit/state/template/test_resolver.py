@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
@@ -212,8 +212,6 @@ HOSTILE = {
     "depth": "Value: " + "[" * 5_000 + "]" * 5_000,
     "recursive alias": "Value: &a [*a]",
     "aliases": f"A0: &a0 {'x' * 999}, " + ", ".join(f"A{n + 1}: &a{n + 1} [*a{n}, *a{n}]" for n in range(40)),
-    "substitutions": "Value: " + "!Sub ['${a}${a}${a}${a}', {a: " * 25 + "x" + "}]" * 25,
-    "joins": "Value: " + "!Join [" * 25 + "x" + ", [a, a, a, a, a]]" * 25,
     "complex key": "[a]: b",
 }
 
@@ -223,6 +221,72 @@ def test_hostile_template_is_rejected_without_quoting_it(name: str) -> None:
     with pytest.raises(TemplateError) as caught:
         resolve(HOSTILE[name])
     assert PHRASE not in str(caught.value)
+
+
+def nest(prefix: str, suffix: str, depth: int = 25) -> str:
+    return f"{prefix * depth}x{suffix * depth}"
+
+
+OVERSIZED = {
+    "Sub": nest("!Sub ['${a}${a}${a}${a}', {a: ", "}]"),
+    "Join": nest("!Join [", ", [a, a, a, a, a]]"),
+    "Split": f"!Split [x, {nest('!Join [', ', [x, x, x, x, x]]', 8)}]",
+    "Base64": nest("{Fn::Base64: ", "}", 60),
+    "ToJsonString": nest("{Fn::ToJsonString: [", "]}"),
+    "Cidr": f"[&c !Cidr ['10.0.0.0/8', 256, 8]{', *c' * 200}]",
+    "aliases": f"[&a0 {'x' * 999}, " + ", ".join(f"&a{n + 1} [*a{n}, *a{n}]" for n in range(10)) + "]",
+    "small values": "[&a0 !Ref AWS::StackId, "
+    + ", ".join(f"&a{n + 1} [*a{n}, *a{n}]" for n in range(13))
+    + "]",
+}
+
+
+def resolve_queues(*values: str, conditions: str = "{}") -> list[ResourceState]:
+    """Resolve a template with a queue for each value."""
+    names = [f"Q{number}" for number in range(len(values))]
+    queues = (
+        f"  {name}: {{Type: AWS::SQS::Queue, Properties: {{Value: {value}}}}}\n"
+        for name, value in zip(names, values, strict=True)
+    )
+    template = parse_template(f"Conditions: {conditions}\nResources:\n{''.join(queues)}")
+    return list(map(TemplateResolver(template, INPUTS).resolve_resource, names))
+
+
+@pytest.mark.parametrize("name", OVERSIZED)
+def test_oversized_value_is_unknown_and_leaves_the_others_known(name: str) -> None:
+    large, small = resolve_queues(OVERSIZED[name], "!Sub '${AWS::Region}'")
+    assert [(value.path, "size limit" in value.reason) for value in large.unknown_values] == [
+        (("Value",), True)
+    ]
+    assert small.properties == {"Value": "cn-north-1"}
+
+
+def test_oversized_condition_is_unknown() -> None:
+    (queue,) = resolve_queues("!If [Big, a, b]", conditions=f"{{Big: !Equals [a, {OVERSIZED['Sub']}]}}")
+    assert "size limit" in queue.unknown_values[0].reason
+
+
+def test_values_of_all_resources_share_one_budget() -> None:
+    queues = resolve_queues(f"&v {nest('!Join [', ', [a, a, a, a, a]]', 7)}", *["*v"] * 100)
+    assert not queues[0].unknown_values and queues[-1].unknown_values
+    assert sum(len(queue.properties["Value"]) for queue in queues) < 600_000
+
+
+def test_value_that_grows_along_a_chain_of_resources_is_unknown() -> None:
+    resources: dict[str, Any] = {}
+    for number in range(20):
+        name = {"Fn::Sub": f"${{R{number - 1}.Name}}" * 8} if number else "x"
+        resources[f"R{number}"] = {
+            "Type": "AWS::CodeCommit::Repository",
+            "Properties": {"RepositoryName": name},
+        }
+    inputs = replace(INPUTS, physical_ids=dict.fromkeys(resources, "id"))
+    resolver = TemplateResolver(parse_template({"Resources": resources}), inputs)
+    assert "size limit" in resolver.resolve_resource("R19").unknown_values[0].reason
+
+
+def test_oversized_value_that_may_contain_a_secret_is_masked() -> None:
+    assert resolve(f"Value: {OVERSIZED['Sub']}").properties == {"Value": "***"}
 
 
 FUNCTIONS = (
