@@ -340,6 +340,7 @@ class TestDigest:
         fleet.run()
         assert self.receive_digests(fleet) == {"shop": {"Shop1": {"closed": 1}, "Shop2": {"changed": 1}}}
 
+    @pytest.mark.slow
     def test_end_in_a_failed_digest_is_sent_by_the_next_run(
         self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:

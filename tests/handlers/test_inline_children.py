@@ -33,6 +33,7 @@ def topic(shop: ShopStack) -> str:
     return arn
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "options",
     [

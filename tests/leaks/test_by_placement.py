@@ -92,6 +92,7 @@ def test_every_placement_would_show_without_masking(
     assert {name for name, value in PLACEMENTS.items() if not counts[value]} == set()
 
 
+@pytest.mark.slow
 def test_requests_contain_no_masks_or_stray_secrets(planted: LeakHarness, leaks: Leaks) -> None:
     planted.run_cli("drift", STACK, "--revert", "--yes")
     planted.run_cli("drift", STACK, "--accept", "--yes")

@@ -148,6 +148,7 @@ def assert_sanitized(outputs: Outputs, text: str) -> None:
             assert not re.search(rf"^\s*{first}", output, re.MULTILINE), f"{name}: a forged line"
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("names", GROUPS, ids=" and ".join)
 def test_all_entry_points_escape_control_characters(harness: LeakHarness, names: tuple[str, ...]) -> None:
     text = "".join(HOSTILE[name] for name in names)

@@ -81,6 +81,7 @@ class TestCli:
             {"accept": printed, "what is new in the state": _get_added_strings(before, writable.read_state())}
         )
 
+    @pytest.mark.slow
     def test_revert_errors_that_echo_the_request(self, writable: LeakHarness, assert_no_leaks: Check) -> None:
         before = writable.read_state()
         printed = writable.run_cli("drift", STACK, "--revert", "--yes", "--verbose")
@@ -249,9 +250,11 @@ class TestFailures:
         outputs["read"] = broken.run_cli("read", STACK, "Function")
         assert_no_leaks(outputs)
 
+    @pytest.mark.sweep(3)
     def test_in_the_scanner(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         assert_no_leaks(broken.run_scanner())
 
+    @pytest.mark.sweep(3)
     def test_in_the_gate(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         for _, outputs in broken.run_gate():
             assert_no_leaks(outputs)

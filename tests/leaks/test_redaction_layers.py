@@ -263,6 +263,7 @@ def capture_outputs(
 
 @pytest.mark.parametrize("channel", CHANNELS.values(), ids=CHANNELS)
 class TestOutputChannels:
+    @pytest.mark.sweep(3)
     def test_channel_redacts_independently(
         self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:

@@ -255,6 +255,7 @@ def test_children_that_services_create_are_quiet() -> None:
     assert faults == []
 
 
+@pytest.mark.slow
 def test_reverts_send_requests_that_aws_accepts() -> None:
     *faults, summary = run_scorer(TOOLS / "score_reverts.py", CORPUS / "open" / "revert-cases.jsonl")
     right, total = parse_metrics(r"right (\d+) of (\d+)", summary)

@@ -128,6 +128,7 @@ def create_bucket() -> Parent:
     return Parent(build_row("AWS::S3::Bucket", "uploads"), attach, read)
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "create",
     [

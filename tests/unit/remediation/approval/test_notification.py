@@ -104,6 +104,7 @@ class TestApprovalNotification:
         assert notification.text.count("WHAT WILL CHANGE (live") == 1
         assert not [line for line in notification.text.splitlines() if line.startswith("Approved by")]
 
+    @pytest.mark.slow
     def test_huge_plan_is_truncated_to_fit(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
