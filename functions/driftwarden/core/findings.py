@@ -138,6 +138,7 @@ class ResourceResult:
         potential_severity: Potential severity of drift in what was not compared.
         lists: The redacted (expected, live) collections whose elements are findings, by path. Only
             `drift --json` needs them, so they are not stored.
+        unknown_paths: The paths whose expected value is unknown. Not redacted, and not stored.
     """
 
     logical_id: str
@@ -152,6 +153,7 @@ class ResourceResult:
     gaps: tuple[Gap, ...] = ()
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
     lists: Mapping[Path, tuple[Redacted, Redacted]] = field(default_factory=dict, compare=False, repr=False)
+    unknown_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
 
     def list_gaps(self, cause: GapCause) -> list[Gap]:
         """Return the gaps with one cause."""

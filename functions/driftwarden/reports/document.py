@@ -75,6 +75,7 @@ class Notice(ExtensibleModel):
     """A condition other than drift that is alerted once. `message` is redacted.
 
     A notice about a suppressed finding has a `fingerprint` of the finding and its live value.
+    `newerKind` replaces `kind` for kinds that version 0.2.0 would reject there.
     """
 
     key_fields = ("kind", "message")
@@ -92,6 +93,7 @@ class Notice(ExtensibleModel):
     severity: SeverityLevel = SeverityLevel.HIGH
     logical_id: str = ""
     fingerprint: str = ""
+    newer_kind: str = ""
 
     def append(self, sentence: str) -> Self:
         """Return the notice with a sentence added to its message."""

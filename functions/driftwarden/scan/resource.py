@@ -306,6 +306,7 @@ class ResourceScanner:
             cause=cause,
             reason=reason,
             references_unresolved=resolved.cause is not None,
+            unknown_paths=resolved.list_unknown_paths(),
             gaps=(*masked, *unread, *find_unreturned(expected.record, live)),
         )
         return ResourceScanResult(

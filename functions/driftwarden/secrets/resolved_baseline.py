@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
-from driftwarden.core.model import NotComparedCause, Path, Properties
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Path, Properties
 from driftwarden.secrets.mask import SecretMask
 from driftwarden.secrets.redact import Redactor
 
@@ -40,3 +41,15 @@ class ResolvedBaseline:
     original_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
     unwritable: Mapping[str, str] = field(default_factory=dict)
     redactor: Redactor = field(default_factory=Redactor, repr=False)
+
+    def list_unknown_paths(self) -> tuple[Path, ...]:
+        """Return the paths of the values that `cause` leaves unknown. Their keys can contain secrets."""
+        return tuple(_iter_unknown_paths(self.values, ())) if self.cause else ()
+
+
+def _iter_unknown_paths(value: Any, path: Path) -> Iterator[Path]:
+    if value is UNKNOWN:
+        yield path
+    elif isinstance(value, Mapping | list):
+        for step, item in value.items() if isinstance(value, Mapping) else enumerate(value):
+            yield from _iter_unknown_paths(item, (*path, step))

@@ -33,6 +33,8 @@ _ADVICE_BY_NOTICE: Final = {
     "rulesChanged": _REVIEW_RULES,
     "findingHidden": "Confirm that each suppressed value is intended. If one is not, remove the rule or "
     "declaration that covers it; for an accepted value, restore it in AWS and accept that.",
+    "coverageLost": "Confirm that the change to the stack, or to the values that it refers to, was intended. "
+    "Check what is no longer compared by hand.",
     "outdatedObject": "An outdated object is expected once after an upgrade, and needs no action.",
     "corruptObject": "Find out what wrote the corrupt object, using the bucket's versions and access logs.",
     "revertIneffective": "Check whether AWS is still updating the resource. If not, it ignored or undid the "
@@ -98,7 +100,7 @@ def describe_credentials(document: ScanReport) -> str:
 
 def list_notice_steps(document: ScanReport, notices: Iterable[Notice]) -> list[str]:
     """List the recommended action for each kind of notice."""
-    texts = dict.fromkeys(_ADVICE_BY_NOTICE[notice.kind] for notice in notices)
+    texts = dict.fromkeys(_ADVICE_BY_NOTICE.get(n.newer_kind) or _ADVICE_BY_NOTICE[n.kind] for n in notices)
     return [text.format(source=SOURCE_ADVICE[document.source]) for text in texts]
 
 

@@ -194,7 +194,7 @@ def _build_history_fields(context: AlertContext, limit: int) -> dict[str, Any]:
         "unverified": [_build_tracked_fields(finding) for finding in context.unverified_findings[:limit]],
         "notices": [
             {
-                "kind": notice.kind,
+                "kind": notice.newer_kind or notice.kind,
                 "severity": notice.severity.value,
                 "message": shorten(notice.message, 2 * _MAX_TEXT_LENGTH),
             }

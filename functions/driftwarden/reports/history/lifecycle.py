@@ -17,6 +17,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, parse_times
 from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport, compute_finding_key
+from driftwarden.reports.history.coverage import track_coverage
 from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
 from driftwarden.reports.history.model import (
     COVERAGE_GAP_ID,
@@ -73,7 +74,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         }
     )
     counts = before.daily_counts | {now[:10]: dict(Counter(finding.level for finding in after.open_findings))}
-    after = check_reverts(after, evidence)
+    after = track_coverage(check_reverts(after, evidence), evidence)
     return track_notices(after, evidence, was_destroyed=bool(before.destroyed_at)).model_copy(
         update={
             "days": _update_daily_severity(before, after, now),

@@ -206,6 +206,8 @@ class FindingHistory(VersionedModel):
         destroyed_at: When a scan first found that state deleted; empty while it exists.
         nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
         failing_sinks: Time of the last delivery failure alert, by sink name.
+        coverage: The declared paths that were and were not compared, by logical id (see `coverage.py`).
+        coverage_release: The release that recorded `coverage`.
         settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.
     """
 
@@ -230,6 +232,8 @@ class FindingHistory(VersionedModel):
     active_notices: list[Notice] = Field(default=[])
     failing_sinks: dict[str, Timestamp] = Field(default={})
     settled_reverts: list[str] = Field(default=[])
+    coverage: dict[str, str] = Field(default={})
+    coverage_release: str = ""
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

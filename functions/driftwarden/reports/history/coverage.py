@@ -1,0 +1,130 @@
+"""Announces once that a scan no longer compares what an earlier scan did.
+
+For each resource, the history has a digest per declared path, marked as compared or not. Digests omit list
+indexes, because a deployment can reorder a list. A path was lost if its digest is now compared less often and
+uncompared more often, so neither a new declaration nor a removed one is a loss.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.findings import ResourceResult
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import NotComparedCause, Outcome, Path, ResourceState
+from driftwarden.core.property_paths import is_within
+from driftwarden.reports.document import Notice
+from driftwarden.reports.history.evidence import ScanEvidence
+from driftwarden.reports.history.model import FindingHistory
+from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.schema import get_schema
+from driftwarden.version import __version__
+
+_COMPARED: Final = "+"
+_UNCOMPARED: Final = "-"
+_MAX_NAMED_PATHS: Final = 5
+_EMPTIED: Final = "The stack has no resource left to compare. Those that it had are no longer scanned."
+
+
+def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the history with the scan's coverage, and a notice for each loss.
+
+    A gap that the user can clear is alerted as an incomplete scan instead, and leaves the coverage as it was.
+    """
+    document, records = evidence.document, evidence.inputs.records
+    if document.error or document.during_deployment:
+        return history
+    # Another release can name other gaps, although the stack is the same.
+    before = history.coverage if history.coverage_release == __version__ and not document.destroyed else {}
+    after, notices = dict(before) if document.is_partial else {}, []
+    for resource in document.resources:
+        name = resource.logical_id
+        if resource.outcome is Outcome.SKIPPED:
+            continue
+        if name not in records or _is_temporary(resource):
+            after[name] = before.get(name, "")
+            continue
+        gaps = _index_gaps(resource, records[name])
+        after[name] = _encode(records[name], gaps)
+        if lost := [path for path in gaps if _is_lost(path, before.get(name, ""), after[name])]:
+            message = evidence.inputs.redactor.sanitize_text(_describe_loss(name, lost, gaps))
+            notices.append(_build_notice(message, name))
+    if before and not after and not document.uncompared:
+        notices.append(_build_notice(_EMPTIED))
+    pending = [*history.pending_notices, *notices]
+    return history.model_copy(
+        update={"coverage": after, "coverage_release": __version__, "pending_notices": pending}
+    )
+
+
+def _is_temporary(resource: ResourceResult) -> bool:
+    is_permanent = resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN)
+    return resource.outcome is Outcome.DELETED or not is_permanent or any(g.fixable for g in resource.gaps)
+
+
+def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
+    """Return why paths were not compared, except for those that only a replacement can change."""
+    if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
+        return {(): resource.reason}
+    reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
+    reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
+    schema = get_schema(record.resource_type) if reasons else None
+    return {
+        declared: reason
+        for path, reason in reasons.items()
+        if not (schema and is_within(path, schema.create_only))
+        if (declared := _find_declared(record.properties, path)) is not None
+    }
+
+
+def _find_declared(value: Any, path: Path) -> Path | None:
+    """Return the path up to a text such as a JSON document, or None if it leads to an undeclared field."""
+    for length, step in enumerate(path):
+        if isinstance(value, str):
+            return path[:length]
+        if (value := dict(_iter_children(value)).get(step)) is None and len(path) > 1:
+            return None
+    return path
+
+
+def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
+    if isinstance(value, Mapping):
+        return iter(value.items())
+    return enumerate(value if isinstance(value, list) else ())
+
+
+def _encode(record: ResourceState, gaps: Mapping[Path, str]) -> str:
+    parent = find_parent_type(record.resource_type)
+    collections = {collection.name: None for collection in parent.children} if parent else {}
+    marks = [_UNCOMPARED + _digest(path) for path in gaps]
+    pending: list[tuple[Path, Any]] = [((), {**collections, **record.properties})]
+    while pending:
+        path, value = pending.pop()
+        if path not in gaps:
+            marks.append(_COMPARED + _digest(path))
+            pending += (((*path, step), item) for step, item in _iter_children(value))
+    return "".join(sorted(marks))
+
+
+def _digest(path: Path) -> str:
+    text = ".".join(step if isinstance(step, str) else "*" for step in path)
+    return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
+
+
+def _is_lost(path: Path, before: str, after: str) -> bool:
+    compared, uncompared = _COMPARED + _digest(path), _UNCOMPARED + _digest(path)
+    return after.count(compared) < before.count(compared) and after.count(uncompared) > before.count(
+        uncompared
+    )
+
+
+def _describe_loss(logical_id: str, lost: list[Path], reasons: Mapping[Path, str]) -> str:
+    names = [f"{logical_id}:{format_path(path)}".rstrip(":") for path in lost[:_MAX_NAMED_PATHS]]
+    more = f" and {len(lost) - len(names)} more" if len(lost) > len(names) else ""
+    return f"No longer compared with the template: {', '.join(names)}{more} ({reasons[lost[0]]})"
+
+
+def _build_notice(message: str, logical_id: str = "") -> Notice:
+    return Notice(kind="findingHidden", newer_kind="coverageLost", message=message, logical_id=logical_id)
