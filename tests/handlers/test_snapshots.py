@@ -45,7 +45,7 @@ def test_detects_edited_function_code(harness: Any, shop: ShopStack) -> None:
     shop.edit_code("2")
     report = shop.scan()
     (was, now) = get_changes(report)["Worker.CodeSha256"]
-    assert was == before["values"]["CodeSha256"] != now
+    assert was == before["deployment"]["observed"]["CodeSha256"] != now
     assert report["exitStatus"] == 1
     (finding,) = report["findings"]
     assert (finding["source"], finding["since"], finding["severity"]["level"]) == (
@@ -88,7 +88,7 @@ def test_empty_resource_snapshot_stays_unchanged(harness: Any, shop: ShopStack) 
     shop.write_state()
     shop.scan()
     first = shop.load_snapshot()
-    assert first["resources"]["Limit"]["values"] == {}
+    assert first["resources"]["Limit"]["openFindings"] == []
     time.sleep(1.1)
     shop.scan()
     assert shop.load_snapshot() == first
@@ -155,7 +155,7 @@ def test_upgrade_recaptures_values_but_keeps_reported_changes(harness: Any, shop
     shop.scan()
     snapshot = shop.load_snapshot()
     snapshot["resources"]["Worker"]["toolVersion"] = "0.0.1"
-    snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
+    snapshot["resources"]["Worker"]["deployment"]["observed"]["Timeout"] = "read otherwise"
     harness.s3.put_object(
         Bucket="reports", Key=SNAPSHOT_KEY, Body=StackSnapshot.model_validate(snapshot).to_json_bytes()
     )
@@ -256,7 +256,7 @@ class TestSecrets:
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"].startswith("sealed:")
+        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"].startswith("sealed:")
         assert shop.scan()["exitStatus"] == 0
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
@@ -267,7 +267,7 @@ class TestSecrets:
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert "Handler" not in shop.load_snapshot()["resources"]["Worker"]["values"]
+        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"] == "***"
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {}
         assert "battery" not in self.collect_outputs(harness)
@@ -292,7 +292,7 @@ class TestSecrets:
         digests = []
         for _ in range(2):
             shop.scan()
-            digests.append(shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"])
+            digests.append(shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"])
             for key in (SNAPSHOT_KEY, f"{SNAPSHOT_KEY}.backup"):
                 harness.s3.delete_object(Bucket="reports", Key=key)
         assert digests[0] != digests[1]

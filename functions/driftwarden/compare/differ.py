@@ -311,9 +311,14 @@ class ResourceDiffer:
             yield from self.diff_field(child, state, value, aws.get(live_key, ABSENT))
         if (self.observed or prop.closed) and not disabled:
             for key, value in aws.items():
-                if key not in seen:
+                if key not in seen and not self._is_new_field(prop.get_child(key), prop):
                     state_value = state.get(prop.get_schema_name(key), ABSENT)
                     yield from self.diff_field(prop.get_child(key), state, state_value, value)
+
+    @trace_rule("The schemas did not know this field at the capture, so AWS may have started to return it.")
+    def _is_new_field(self, prop: PropertyContext, parent: PropertyContext) -> bool:
+        is_new = parent.is_new_field(str(prop.path[-1]), self.record.schema_date)
+        return is_new and self.template.get_value(prop) is ABSENT
 
     def _replace_deprecated_fields(
         self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, datetime
 from enum import Enum, StrEnum
 from typing import Any, Final, Literal, TypeAlias
 
@@ -71,6 +71,7 @@ class Acceptance:
         previous: The redacted value that was expected before, from which the acceptance is rated.
         target: What the value is compared as: a property in the state, a snapshot value or an added child.
         expires: The last day on which it applies (ISO 8601, UTC), or "".
+        is_redeployed: Whether the resource may have been deployed since.
     """
 
     path: Path
@@ -81,6 +82,7 @@ class Acceptance:
     target: AcceptanceTarget = "state"
     reason: str = ""
     expires: str = ""
+    is_redeployed: bool = field(default=False, repr=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -122,6 +124,8 @@ class ResourceState:
         is_deployed: Unknown if the resource failed, or another stack's deployment may still change it. It
             then explains no live value.
         is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
+        schema_date: The date of the bundled schemas when the resource was captured, if a snapshot has it.
+        without_lookups: The state as it is if exports, attributes and events cannot be read, if different.
     """
 
     logical_id: str
@@ -149,6 +153,8 @@ class ResourceState:
     no_echo_patterns: tuple[str, ...] = field(default=(), repr=False)
     is_deployed: Answer = YES
     is_retained: bool = False
+    schema_date: date = date.max
+    without_lookups: ResourceState | None = field(default=None, repr=False, compare=False)
 
     @property
     def baseline(self) -> Properties:
@@ -228,6 +234,7 @@ class StackState:
     a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
     not be loaded. `is_own` marks a stack of a Driftwarden deployment, which is never reverted.
     `list_relatives` is `StackSource.list_relatives` for this stack.
+    `is_stable` is False during a CloudFormation deployment, and after one that failed.
     """
 
     ref: StackRef
@@ -246,6 +253,7 @@ class StackState:
     acceptances_uri: str = ""
     tags: Mapping[str, str] = field(default_factory=dict)
     is_own: bool = False
+    is_stable: bool = True
 
 
 @dataclass(frozen=True, slots=True)

@@ -93,6 +93,28 @@ class ExpectedStateBuilder:
             record: The resource's state.
             baseline: `record.baseline` with dynamic references resolved.
         """
+        expected = self._build(record, baseline)
+        if ended := self._list_overwritten(record, expected):
+            kept = tuple(acceptance for acceptance in record.acceptances if acceptance not in ended)
+            return self._build(replace(record, acceptances=kept), baseline)
+        return expected
+
+    def _list_overwritten(self, record: ResourceState, expected: ExpectedState) -> list[Acceptance]:
+        """Return the acceptances whose value a deploy replaced with the template's.
+
+        After a rollback the template is the one under which they were accepted, so it cannot show that.
+        """
+        redeployed = [acceptance for acceptance in expected.acceptances if acceptance.is_redeployed]
+        changed = [item.path for item in self._compare(expected)] if redeployed else []
+        if not (gone := [acceptance for acceptance in redeployed if overlaps(acceptance.path, changed)]):
+            return []
+        template = replace(record, observed=None, acceptances=())
+        declared = self._build(template, self.resolve(template))
+        unmatched = [item.path for item in self._compare(declared)]
+        unmatched += (value.path for value in record.unknown_values if value.fixable)
+        return [acceptance for acceptance in gone if not overlaps(acceptance.path, unmatched)]
+
+    def _build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
         captured = ExpectedState(record=record, baseline=baseline)
         if record.observed is None:
             return self._apply_acceptances(self._complete_template(captured), record.acceptances)

@@ -259,7 +259,7 @@ class ResourceType:
         camel_case_api: Whether request and response fields start with a lower-case letter.
         properties: Declarations by property name or dotted path, sorted.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
-            With Cloud Control, a path is the name of a read-only property.
+            With Cloud Control, the properties are under `model`.
         expansions: Replace the properties that define other values indirectly with those values.
         derived_from: For an undeclared property, the properties whose deployment also changes it. What the
             `expansions` define is added.

@@ -65,6 +65,8 @@ def _get_resource(context: ReadContext) -> ReadResult:
         return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")
     if isinstance(result, LiveResource) and _has_deleted_status(context.record, result.properties):
         return DeletedResource()
+    if isinstance(result, LiveResource):
+        context.responses["model"] = result.properties
     return result
 
 

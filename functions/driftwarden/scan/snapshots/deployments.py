@@ -1,13 +1,14 @@
-"""Carries a resource's snapshot across deploys and acceptances.
+"""Carries a resource's capture across deploys and acceptances.
 
-cdkd captures all properties again when it updates a resource, including edits that the deploy did not make.
-Such an absorbed edit is a difference between two captures that no change to the template explains.
+A new capture includes the edits that were live when it was taken. Such an absorbed edit is a difference
+between two captures that no change to the template explains, so the earlier value stays expected.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import filterfalse
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
@@ -17,23 +18,25 @@ from driftwarden.compare.elements import (
     has_elements,
     replace_element,
 )
-from driftwarden.compare.kms import is_resolved_alias
 from driftwarden.compare.rules import get_root_context, get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState, StateOrigin
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import get_declaration, select_reader
+from driftwarden.resources.schema import get_schema_date
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.snapshots.capture import drop_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder, hash_long_values, is_hashed
-from driftwarden.scan.snapshots.open_findings import exclude_open_finding
+from driftwarden.scan.snapshots.hashing import ValueEncoder
+from driftwarden.scan.snapshots.open_findings import exclude_open_finding, restore_open_elements
 from driftwarden.scan.snapshots.parts import iter_parts
-from driftwarden.scan.snapshots.unrecorded import find_unrecorded_values
+from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration
 
 
-def describe_deployment(encoder: ValueEncoder, origin: StateOrigin) -> DeploymentSnapshot:
-    """Summarize the template and captured values of `encoder.record`, to detect the next deploy."""
+def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploymentSnapshot:
+    """Summarize the template and capture of `encoder.record`. `read` is the scanner's part of the capture."""
     record = encoder.record
     declarations = {name: digest_declaration(record, (name,)) for name in record.properties}
     root = get_root_context(record.resource_type)
@@ -43,8 +46,8 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin) -> Deploymen
         for part in iter_parts(root.get_child(name), mask_declaration(record, name))
     )
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
-    captured = {n: value for n, value in record.baseline.items() if n in declarations or n not in aliases}
-    undeclared = _drop_declared(captured, record.properties)
+    captured = {n: v for n, v in (record.observed or {}).items() if n in declarations or n not in aliases}
+    undeclared = drop_declared(captured, record.properties)
     if record.provisioned_by == "cc-api":
         # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
@@ -54,7 +57,9 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin) -> Deploymen
         deployed_at=record.deployed_at.isoformat() if record.deployed_at else "",
         declarations=declarations,
         parts={digest_value(path): digest_value(content) for path, content in parts},
-        observed=None if record.observed is None else encoder.encode(undeclared, restorable=True),
+        observed=encoder.encode({**read, **undeclared}),
+        captured_by="scanner" if record.observed is None else "cdkd",
+        schema_date=get_schema_date(),
         captured_names=tuple(name for name in declarations if name in record.baseline),
     )
 
@@ -120,6 +125,8 @@ class DeploymentChange:
         spec = get_declaration(record.resource_type)
         counters = spec.version_counters if spec and old.deployed_at != new.deployed_at else ()
         self._reset = redeclared.union(derived, aliases, counters)
+        root = get_root_context(record.resource_type)
+        self._has_new_settings = not all(root.get_child(name).is_resource_tags for name in redeclared)
         self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}
         whole = derived.union(spec.reset_whole if spec else ())
         self._partly_reset = {name for name in redeclared - whole if digest_value([name]) in new.parts}
@@ -128,60 +135,73 @@ class DeploymentChange:
             derived & set(spec.non_schema_fields if spec else ())
         )
 
-    def apply(
-        self, context: ComparisonContext, contradicted: Sequence[Path]
-    ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        """Return the snapshot data that is still valid after the deploy.
+    def apply(self, result: ResourceScanResult, context: ComparisonContext) -> DeploymentSnapshot:
+        """Return the new deployment, with the earlier values that the deploy does not explain.
 
-        At the `contradicted` paths, the template supplies the expected value instead.
+        Args:
+            result: The scan of the new deployment.
+            context: The resource's stack.
         """
-        absorbed = self._find_absorbed(context, contradicted)
+        record = self._record
+        attachments = get_type_rules(record.resource_type).detachable
+        # At these paths, the template supplies the expected value.
+        contradicted = [
+            *result.record.template_paths,
+            *(path for path in attachments if get_value(record.properties, path) is ABSENT),
+            *(item.path for item in record.acceptances if item not in result.record.acceptances),
+        ]
+        read = dict(self._iter_unexplained(filter(self._is_read, self._list_differing()), ()))
+        captured = [*filterfalse(self._is_read, self._list_differing()), *self._list_removed()]
+        absorbed = self._find_absorbed(dict(self._iter_unexplained(captured, contradicted)), context)
         observed = self._new.observed
-        for path, value in absorbed.items():
+        for path, value in (read | absorbed).items():
             observed = replace_value(observed, path, value)
-        observed, still_open = self._keep_open_findings(observed, contradicted)
-        current = set(map(identify_acceptance, self._record.acceptances))
+        reported = [item.path for item in result.differences if self._is_read(item.path)]
+        observed, still_open = self._keep_open_findings(observed, result, [*contradicted, *reported])
+        current = set(map(identify_acceptance, record.acceptances))
         applied = self._old.acceptances
         ended = [key for key, name in applied.items() if key not in current and name in self._reset]
-        deployment = self._new.model_copy(
+        is_deployed = self._reset or self._old.deployed_at != self._new.deployed_at
+        return self._new.model_copy(
             update={
                 "observed": observed,
-                "absorbed_paths": tuple(dict.fromkeys((*absorbed, *still_open))),
+                "schema_date": (self._new if is_deployed else self._old).schema_date,
+                "absorbed_paths": tuple(dict.fromkeys((*absorbed, *filterfalse(self._is_read, still_open)))),
                 "acceptances": {key: name for key, name in applied.items() if key not in ended},
                 "ended_acceptances": (*self._old.ended_acceptances, *ended),
             }
         )
-        values = merge_values(self._get_lost_capture(), self._snapshot.values)
-        paths = [*((name,) for name in values if name not in self._reset), *self._snapshot.changed_paths]
-        kept = select_paths(values, [path for path in paths if not self._is_reset(path)])
-        return self._snapshot.model_copy(
-            update={"values": find_unrecorded_values(self._record, kept)}
-        ), deployment
 
-    def _get_lost_capture(self) -> dict[str, Any]:
-        """Return the earlier capture if the state now has none, as when cdkd saves it during a deploy."""
-        if self._record.observed is not None:
-            return {}
-        props = select_reader(self._record).properties
-        return {
-            name: hash_long_values(value)
-            for name, value in (self._old.observed or {}).items()
-            if not (name in props and props[name].convert_uncaptured)
-        }
-
-    def _keep_open_findings(self, observed: Any, contradicted: Sequence[Path]) -> tuple[Any, list[Path]]:
+    def _keep_open_findings(
+        self, observed: Any, result: ResourceScanResult, skipped: Sequence[Path]
+    ) -> tuple[Any, list[Path]]:
         """Return `observed` without the findings that the deploy captured but did not declare, and where."""
         name, paths = self._record.resource_type, []
+        record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
+        encoder = replace(self._encoder, record=record)
         for finding in self._snapshot.open_findings:
             path = finding.path
             captured = get_element(name, self._new.observed, path)
-            is_restored = get_element(name, observed, path) != captured
-            if captured is ABSENT or is_restored or self._is_declared(path) or overlaps(path, contradicted):
+            if captured is ABSENT or get_element(name, observed, path) != captured or overlaps(path, skipped):
                 continue
-            if (value := exclude_open_finding(finding, captured, self._encoder)) != captured:
+            if not self._is_declared(path):
+                value = exclude_open_finding(finding, captured, encoder)
+            elif self._is_read(path):
+                earlier = get_element(name, self._old.observed, path)
+                declared = encoder.encode_value(path, get_element(name, record.properties, path))
+                value = restore_open_elements(
+                    finding, captured, declared if earlier is ABSENT else earlier, encoder
+                )
+            else:
+                continue
+            if value != captured:
                 observed = replace_element(name, observed, path, value)
                 paths.append(path[:-1] if has_elements(get_property(name, path[:-1])) else path)
         return observed, paths
+
+    def _is_read(self, path: Path) -> bool:
+        """Return whether the scanner, rather than cdkd, captures a path."""
+        return path[0] not in (self._record.observed or ())
 
     def _is_open(self, path: Path) -> bool:
         return overlaps(path, self._snapshot.changed_paths)
@@ -216,58 +236,68 @@ class DeploymentChange:
             for key, item in after.items()
         ]
 
-    def _find_absorbed(self, context: ComparisonContext, contradicted: Sequence[Path]) -> dict[Path, Any]:
-        """Return the earlier value at each path where the new capture absorbed an edit."""
-        capture = self._record.baseline
-        hashed, plain, earlier = {}, {}, capture
-        for path in self._list_candidates():
-            if overlaps(path, contradicted):
-                continue
-            value = self._get_earlier_value(path)
-            if self._is_reset(path):
-                value = self._keep_unchanged_parts(path, value)
-                if value == get_value(self._new.observed, path):
-                    continue
-            if not is_hashed(value):
-                plain[path], earlier = value, replace_value(earlier, path, value)
-            elif self._has_hashed_value_changed(path, value):
-                hashed[path] = value
-        if not plain:
-            return hashed
-        result = compare(replace(self._record, observed=earlier), earlier, capture, context)
-        differing = [change.path for change in (*result.changes, *result.undeclared)]
-        return hashed | {path: value for path, value in plain.items() if overlaps(path, differing)}
-
-    def _list_candidates(self) -> list[Path]:
-        if self._new.observed is None:
-            return []
-        if self._old.observed is not None:
-            # A declared value that was removed would otherwise look like one that cdkd does not capture.
-            removed = [
-                path
-                for path in (*self._snapshot.changed_paths, *((name,) for name in self._old.captured_names))
-                if get_value(self._record.properties, path) is not ABSENT
-                and get_value(self._record.baseline, path) is ABSENT
-            ]
-            return [*iter_differing_paths(self._old.observed, self._new.observed, ()), *removed]
-        # This is the first capture, so only what a scan has seen is known.
-        values = self._snapshot.values
+    def _list_differing(self) -> list[Path]:
+        old, new = self._old.observed, self._new.observed
+        paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
+        if self._old.captured_by == self._new.captured_by:
+            return [path for path in paths if not self._is_side_effect(path)]
+        # Some properties are read in another format, or with other fields, once cdkd has captured them.
+        props = select_reader(self._record).properties
+        converted = {name for name, prop in props.items() if prop.convert_uncaptured}
         return [
             path
-            for path in iter_differing_paths(values, self._new.observed, ())
-            if get_value(self._new.observed, path) is not ABSENT
-            and (self._is_open(path) or get_value(values, path) is not ABSENT)
+            for path in paths
+            if self._is_open(path)
+            or not (
+                path[0] in converted
+                or self._is_declared(path)
+                or ABSENT in (get_value(old, path), get_value(new, path))
+            )
         ]
+
+    def _is_side_effect(self, path: Path) -> bool:
+        """Services add properties when others are set, and `derived_from` lists only the known cases."""
+        is_new = not path[1:] and path[0] not in (self._old.observed or ()) and not self._is_declared(path)
+        return is_new and self._is_read(path) and self._has_new_settings and not self._is_open(path)
+
+    def _list_removed(self) -> list[Path]:
+        """A declared value that was removed would otherwise look like one that cdkd does not capture."""
+        record = self._record
+        return [
+            path
+            for path in (*self._snapshot.changed_paths, *((name,) for name in self._old.captured_names))
+            if self._old.captured_by == "cdkd"
+            and get_value(record.properties, path) is not ABSENT is get_value(record.baseline, path)
+        ]
+
+    def _iter_unexplained(self, paths: Iterable[Path], skipped: Sequence[Path]) -> Iterator[tuple[Path, Any]]:
+        """Yield the earlier value at each of the `paths` that the deploy did not set."""
+        for path in paths:
+            value = self._get_earlier_value(path)
+            value = self._keep_unchanged_parts(path, value) if self._is_reset(path) else value
+            if value != get_value(self._new.observed, path) and not overlaps(path, skipped):
+                yield path, value
+
+    def _find_absorbed(self, values: Mapping[Path, Any], context: ComparisonContext) -> dict[Path, Any]:
+        """Keep the earlier values that differ in meaning from cdkd's new capture."""
+        if not values:
+            return {}
+        earlier = capture = self._record.baseline
+        for path, value in values.items():
+            earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
+        if not self._has_new_settings:
+            earlier = dict.fromkeys(capture) | earlier  # See `CaptureComparison.iter_changes`.
+        record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
+        result = compare(record, earlier, capture, context)
+        differing = [change.path for change in (*result.changes, *result.undeclared)]
+        return {path: value for path, value in values.items() if overlaps(path, differing)}
 
     def _get_earlier_value(self, path: Path) -> Any:
         value = get_value(self._old.observed, path)
-        if value is ABSENT:
-            value = get_value(self._snapshot.values, path)
-        if value is ABSENT and self._is_declared(path):
-            declared = self._encoder.encode(select_paths(self._record.properties, [path]), restorable=True)
-            value = get_value(declared, path)
+        if value in (ABSENT, MASK):
+            value = self._encoder.encode_value(path, get_value(self._record.properties, path))
         is_shared = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
-        if not is_shared or self._is_open(path) or value is ABSENT or not value:
+        if not is_shared or self._is_read(path) or self._is_open(path) or value is ABSENT or not value:
             return value
         # The deploy may have changed or deleted the resource that attached the earlier value.
         captured = get_value(self._new.observed, path)
@@ -275,33 +305,7 @@ class DeploymentChange:
             return [item for item in value if item in captured]
         return captured
 
-    def _has_hashed_value_changed(self, path: Path, stored: Any) -> bool:
-        if not isinstance(stored, str) or self._is_declared(path):
-            return False
-        return not self._encoder.may_match(stored, get_value(self._record.baseline, path))
-
 
 def _get_derivations(record: ResourceState) -> Mapping[str, tuple[str, ...]]:
     spec = get_declaration(record.resource_type)
     return spec.derived_from if spec else {}
-
-
-def _drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]:
-    """Drop the values that the template determines. A list of objects can have undeclared fields."""
-    remaining = {}
-    declared_names = {name.lower() for name in declared}
-    for name, value in captured.items():
-        template = declared.get(name)
-        if isinstance(value, Mapping) and isinstance(template, Mapping):
-            remaining[name] = _drop_declared(value, template)
-        elif (
-            name.lower() not in declared_names
-            or is_resolved_alias(template, value)
-            or (
-                isinstance(template, list)
-                and value != template
-                and any(isinstance(i, Mapping) for i in template)
-            )
-        ):
-            remaining[name] = value
-    return remaining

@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
-from driftwarden.compare.controllers import apply_controllers
-from driftwarden.compare.elements import replace_element
-from driftwarden.compare.rules import get_type_rules
-from driftwarden.compare.split import find_differences
+from driftwarden.compare.elements import get_element, replace_element
 from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
-from driftwarden.core.model import ABSENT, Outcome, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, is_within, overlaps, replace_value
+from driftwarden.core.model import ABSENT, Acceptance, Outcome, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, is_within, map_leaves, overlaps, replace_value
 from driftwarden.resources.registry import select_reader
+from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code
 from driftwarden.scan.expected import build_accepted_difference
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.deployments import (
     DeploymentChange,
     describe_deployment,
@@ -28,11 +28,11 @@ from driftwarden.scan.snapshots.deployments import (
     merge_values,
     select_paths,
 )
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.snapshots.open_findings import record_open_finding
-from driftwarden.scan.snapshots.unrecorded import find_unrecorded_values
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
+from driftwarden.secrets.references import MASK, iter_tokens
 from driftwarden.version import __version__
 
 
@@ -64,32 +64,46 @@ class SnapshotDiffer:
     ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
         """Return the result with the changes since the snapshot, and the snapshot to store.
 
-        Values stay as first captured, so a change is reported for as long as it persists. The resource is
-        read again if a deploy absorbed an edit, or to confirm a change in a batch response.
+        Values stay as captured, so a change is reported for as long as it persists. The resource is read
+        again if cdkd's capture absorbed an edit, or to confirm a change in a batch response.
         """
         if result.resolved_baseline is None:
             return self._diff_unread(result, stored)
-        record = self.scanner.state.records[result.record.logical_id]
+        state, context = self.scanner.state, self.scanner.context
+        record = state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
-        snapshot, deployment = _apply_acceptances(_discard_outdated(snapshot, record), deployment, record)
-        trusted = _restore_absorbed(deployment, result, encoder)
+        deployment = _apply_acceptances(deployment, result, encoder)
+        scanned = replace(record, acceptances=result.record.acceptances)
+        trusted = _restore_absorbed(deployment, scanned, result, encoder)
         snapshot, trusted = _follow_stack_tags(snapshot, trusted, result.live or {})
-        if trusted != record or (result.used_prefetch and self._find_changes(snapshot, result, encoder)):
-            result = self.scanner.scan_resource(trusted)
-        if result.live is None:
-            return result, stored
-        changes = [
-            *self._find_changes(snapshot, result, encoder),
-            *_find_hashed_changes(deployment, result, encoder),
-        ]
-        tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now)
-        result = replace(
-            result, differences=(*result.differences, *tracker.compare(result, self.scanner.context))
+        dated = replace(trusted, schema_date=deployment.schema_date)
+        compare = partial(
+            CaptureComparison, deployment.observed or {}, dated, encoder=encoder, context=context
         )
-        result = self._add_changes(result, changes, snapshot, deployment)
-        snapshot = _record_scan(snapshot, deployment, result, encoder)
-        return result, snapshot.model_copy(update={"unresolved": tracker.entries})
+        capture = compare(result)
+        may_have_new_field = deployment.schema_date < get_schema_date() and any(
+            item.source is Source.CAPTURE for item in result.differences
+        )
+        if trusted != scanned or may_have_new_field or (result.used_prefetch and any(capture.iter_changes())):
+            result = self.scanner.scan_resource(dated)
+            if result.live is None:
+                return result, stored
+            capture = compare(result)
+        tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner)
+        result = replace(result, differences=(*result.differences, *tracker.compare(result)))
+        result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
+        if not state.is_stable:
+            return result, stored or self._create_snapshot()
+        return result, snapshot.model_copy(
+            update={
+                "tool_version": __version__,
+                "values": {},
+                "open_findings": tuple(_iter_open_findings(result, encoder)),
+                "deployment": deployment.model_copy(update={"observed": capture.update_capture()}),
+                "unresolved": tracker.entries,
+            }
+        )
 
     def _diff_unread(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None
@@ -105,51 +119,38 @@ class SnapshotDiffer:
     def _follow_deployment(
         self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        old, etag = stored.deployment if stored else None, self.scanner.state.origin.etag
-        if stored and old and old.state_etag == etag:
+        old, origin = stored.deployment if stored else None, self.scanner.state.origin
+        is_outdated = stored and old and (stored.tool_version != __version__ or not old.captured_by)
+        if stored and old and old.state_etag == origin.etag and not is_outdated:
             return stored, old
-        new = describe_deployment(encoder, self.scanner.state.origin)
-        if stored is None or (old and old.identity != new.identity):
-            return ResourceSnapshot(captured_at=self.now, tool_version=__version__, values={}), new
-        record = result.record
-        attachments = get_type_rules(record.resource_type).detachable
-        contradicted = [
-            *record.template_paths,
-            *(p for p in attachments if get_value(record.properties, p) is ABSENT),
-        ]
-        return DeploymentChange(stored, old or new, new, encoder).apply(self.scanner.context, contradicted)
+        read = read_capture(result, encoder.record)
+        new = describe_deployment(encoder, origin, read)
+        if stored is None or old is None or (old.identity != new.identity and old.state_etag != origin.etag):
+            return self._create_snapshot(), new
+        if is_outdated:
+            old = _upgrade(stored, old, encoder.encode(read), encoder.record)
+        if old.state_etag == origin.etag:
+            return stored, old
+        return stored, DeploymentChange(stored, old, new, encoder).apply(result, self.scanner.context)
 
-    def _find_changes(
-        self, snapshot: ResourceSnapshot, result: ResourceScanResult, encoder: ValueEncoder
-    ) -> list[Difference]:
-        """Return the changes to unrecorded values, in their stored form."""
-        before, current = (
-            snapshot.values,
-            _drop_new_keys(snapshot.values, _read_values(result, encoder.record)),
-        )
-        if current == before or (encoded := encoder.encode(current)) is None:
-            return []
-        _, controlled = apply_controllers(encoder.record, before, result.live or {}, self.scanner.context)
-        before = _drop_new_keys(before, controlled)
-        record = replace(encoder.record, properties={}, observed=before)
-        return [
-            change
-            for change in find_differences(record, before, encoded, self.scanner.context)
-            if change.path[0] in before
-            if not encoder.may_match(change.expected, get_value(current, change.path))
-        ]
+    def _create_snapshot(self) -> ResourceSnapshot:
+        return ResourceSnapshot(captured_at=self.now, tool_version=__version__, values={})
 
     def _add_changes(
         self,
         result: ResourceScanResult,
-        found: list[Difference],
+        found: Iterable[Difference],
         snapshot: ResourceSnapshot,
         deployment: DeploymentSnapshot,
+        encoder: ValueEncoder,
     ) -> ResourceScanResult:
         def annotate(item: Difference) -> Difference:
             if item.kind is Kind.TEMPLATE_MISMATCH:
                 item = replace(item, seen_as_drift=overlaps(item.path, snapshot.changed_paths))
             is_absorbed = overlaps(item.path, deployment.absorbed_paths) and not item.suppression
+            if is_absorbed and is_hashed(item.expected):
+                encoded = encoder.encode_value(item.path, item.live)
+                item = replace(item, live=encoded, revertible=False, parent=None)
             return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at) if is_absorbed else item
 
         differences = list(map(annotate, result.differences))
@@ -176,10 +177,11 @@ class SnapshotDiffer:
 
 def _record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
     """Store the check, and its expected hash for a later scan that cannot download the code."""
-    expected = (
-        {CODE_HASH: check.expected_hash} if check.expected_hash and CODE_HASH in snapshot.values else {}
-    )
-    return snapshot.model_copy(update={"code": check, "values": snapshot.values | expected})
+    deployment = snapshot.deployment
+    if deployment and deployment.observed and check.expected_hash and CODE_HASH in deployment.observed:
+        observed = deployment.observed | {CODE_HASH: check.expected_hash}
+        deployment = deployment.model_copy(update={"observed": observed})
+    return snapshot.model_copy(update={"code": check, "deployment": deployment})
 
 
 def _follow_stack_tags(
@@ -192,120 +194,87 @@ def _follow_stack_tags(
     return snapshot, replace(record, properties=add_stack_tags(record, removed)) if removed else record
 
 
-def _discard_outdated(snapshot: ResourceSnapshot, record: ResourceState) -> ResourceSnapshot:
-    """Keep only open findings and unconverted fields after an upgrade, which may change the converters."""
-    if snapshot.tool_version == __version__:
-        return snapshot
-    unconverted = select_reader(record).non_schema_fields if snapshot.deployment else {}
-    values = select_paths(snapshot.values, [*snapshot.changed_paths, *((name,) for name in unconverted)])
-    return snapshot.model_copy(update={"values": values, "tool_version": __version__})
+def _upgrade(
+    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, read: Properties, record: ResourceState
+) -> DeploymentSnapshot:
+    """Complete the capture of another version from `read`, the encoded scanner's part of a new one.
+
+    Another version may convert responses differently. Of the values that it read, only open findings and
+    unconverted fields are therefore kept.
+    """
+    earlier = snapshot.values | (deployment.observed or {})
+    if snapshot.tool_version != __version__:
+        names = (*(record.observed or ()), *select_reader(record).non_schema_fields)
+        earlier = select_paths(earlier, [*snapshot.changed_paths, *((name,) for name in names)])
+    observed = merge_values(read, earlier)
+    # Version 0.2.0 omitted what it had reported, so an absent value proves nothing there.
+    for path in (*deployment.absorbed_paths, *(snapshot.changed_paths if deployment.captured_by else ())):
+        observed = replace_value(
+            observed, path, get_value(snapshot.values | (deployment.observed or {}), path)
+        )
+    captured_by = deployment.captured_by or ("scanner" if deployment.observed is None else "cdkd")
+    return deployment.model_copy(update={"observed": observed, "captured_by": captured_by})
 
 
 def _apply_acceptances(
-    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, record: ResourceState
-) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-    """Expect the values that were accepted since the last scan."""
+    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
+) -> DeploymentSnapshot:
+    """Expect the values that were accepted since the last scan, and record the acceptances that ended."""
+    record = encoder.record
     for acceptance in record.acceptances:
-        key, path = identify_acceptance(acceptance), acceptance.path
-        if acceptance.target == "addition" or key in (*deployment.acceptances, *deployment.ended_acceptances):
+        key, path, value = identify_acceptance(acceptance), acceptance.path, acceptance.value
+        if acceptance.target == "addition" or key in deployment.ended_acceptances:
             continue
         update: dict[str, Any] = {"acceptances": {**deployment.acceptances, key: str(path[0])}}
-        if overlaps(path, deployment.absorbed_paths):
-            update["observed"] = replace_element(
-                record.resource_type, deployment.observed, path, acceptance.value
-            )
+        is_captured = acceptance.target == "snapshot" and path[0] not in (record.observed or ())
+        if acceptance not in result.record.acceptances or (is_captured and _is_undone(acceptance, result)):
+            update["ended_acceptances"], value = (*deployment.ended_acceptances, key), acceptance.previous
+        elif key in deployment.acceptances:
+            continue
+        if is_captured or overlaps(path, deployment.absorbed_paths):
+            observed = deployment.observed
+            if isinstance(declared := get_value(record.properties, path[:-1]), list):
+                # A capture omits a list that equals the template.
+                observed = merge_values(
+                    encoder.encode(replace_value({}, path[:-1], declared)), observed or {}
+                )
+            update["observed"] = replace_element(record.resource_type, observed, path, value)
             update["absorbed_paths"] = tuple(p for p in deployment.absorbed_paths if not is_within(p, [path]))
         deployment = deployment.model_copy(update=update)
-        if acceptance.target == "snapshot":
-            values = find_unrecorded_values(
-                record, replace_element(record.resource_type, snapshot.values, path, acceptance.value)
-            )
-            snapshot = snapshot.model_copy(update={"values": values})
-        elif path[0] not in record.baseline:
-            # The acceptance holds this uncaptured property, so its snapshot starts again.
-            values = replace_value(snapshot.values, path[:1], ABSENT)
-            snapshot = snapshot.model_copy(update={"values": values})
-    return snapshot, deployment
+    return deployment
+
+
+def _is_undone(acceptance: Acceptance, result: ResourceScanResult) -> bool:
+    """Return whether a deploy brought back the value that was expected before the acceptance."""
+    if not acceptance.is_redeployed:
+        return False
+    live = read_capture(result, result.record) | dict(result.live or {})
+    return bool(get_element(result.record.resource_type, live, acceptance.path) == acceptance.previous)
 
 
 def _restore_absorbed(
-    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
+    deployment: DeploymentSnapshot, record: ResourceState, result: ResourceScanResult, encoder: ValueEncoder
 ) -> ResourceState:
-    """Return the resource's state as it would be if no deploy had absorbed an edit."""
-    record, observed = encoder.record, encoder.record.observed
-    for path in deployment.absorbed_paths:
-        value = get_value(deployment.observed, path)
-        # A hash cannot be restored. `_find_hashed_changes` compares it instead.
-        observed = replace_value(observed, path, get_value(result.live, path) if is_hashed(value) else value)
+    """Return the resource's state as it would be if cdkd had captured no edit."""
+    observed, template_paths = record.observed, []
+    for path in deployment.absorbed_paths if observed is not None else ():
+        stored, declared = get_value(deployment.observed, path), get_value(record.properties, path)
+        # A snapshot is untrusted, so its references must not reach the resolver.
+        value = map_leaves(stored, lambda leaf: MASK if any(iter_tokens(leaf)) else leaf)
+        value = encoder.restore(value, get_value(result.live, path))
+        if declared is not ABSENT and stored == encoder.encode_value(path, declared):
+            # It was restored from the template, so it lacks the fields that AWS fills in.
+            observed = replace_value(observed, path, declared)
+            template_paths.append(path)
+        elif not any(iter_tokens([*path, value])):
+            observed = replace_value(observed, path, value)
     current = (a for a in record.acceptances if identify_acceptance(a) not in deployment.ended_acceptances)
-    # These were restored from the template, so they lack the fields that AWS fills in.
-    declared = (
-        path
-        for path in deployment.absorbed_paths
-        if get_value(observed, path) == get_value(record.properties, path) is not ABSENT
-    )
-    return replace(record, observed=observed, acceptances=tuple(current), template_paths=tuple(declared))
-
-
-def _find_hashed_changes(
-    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
-) -> Iterator[Difference]:
-    for path in deployment.absorbed_paths:
-        stored = get_value(deployment.observed, path)
-        if isinstance(stored, str) and is_hashed(stored):
-            current = encoder.hash_like(stored, get_value(result.live, path))
-            if current not in (None, stored):
-                yield Difference(path=path, expected=stored, live=current)
-
-
-def _record_scan(
-    snapshot: ResourceSnapshot,
-    deployment: DeploymentSnapshot,
-    result: ResourceScanResult,
-    encoder: ValueEncoder,
-) -> ResourceSnapshot:
-    """Add the drifted paths, and the values that are seen for the first time and are not findings."""
-    changed = [
-        item
-        for item in result.differences
-        if not item.suppression and (item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift)
-    ]
-    values, trusted = _read_values(result, encoder.record), snapshot.values
-    for path in ((item.parent or item).path for item in changed):
-        # A value that was once expected, such as another stack's policy, can become a finding unchanged.
-        stored = get_value(trusted, path)
-        if stored is not ABSENT and stored == get_value(encoder.encode(select_paths(values, [path])), path):
-            trusted = replace_value(trusted, path, ABSENT)
-        values = replace_value(values, path, ABSENT)
-    if values != trusted:
-        values = merge_values(encoder.encode(values) or {}, trusted)
-    return snapshot.model_copy(
-        update={
-            "values": values,
-            "open_findings": tuple(record_open_finding(result.mask_path(d), d, encoder) for d in changed),
-            "deployment": deployment,
-        }
+    return replace(
+        record, observed=observed, acceptances=tuple(current), template_paths=tuple(template_paths)
     )
 
 
-def _read_values(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
-    """Return the live values that the state does not record, including secrets."""
-    read, live = result.read_context, result.live or {}
-    fields = (
-        {name: read.get(path, live.get(path, ABSENT)) for name, path in read.spec.non_schema_fields.items()}
-        if read
-        else {}
-    )
-    present = {name: value for name, value in fields.items() if value is not ABSENT}
-    return find_unrecorded_values(record, {**live, **present})
-
-
-def _drop_new_keys(stored: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop keys that the snapshot lacks, because a newer reader may return more fields."""
-    return {
-        name: _drop_new_keys(stored[name], value)
-        if isinstance(value, Mapping) and isinstance(stored[name], Mapping) and stored[name]
-        else value
-        for name, value in values.items()
-        if name in stored
-    }
+def _iter_open_findings(result: ResourceScanResult, encoder: ValueEncoder) -> Iterator[OpenFinding]:
+    for item in result.differences:
+        if not item.suppression and (item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift):
+            yield record_open_finding(result.mask_path(item), item, encoder)

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from datetime import date
 from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
 from pydantic import Field
@@ -24,11 +25,13 @@ class DeploymentSnapshot(ExtensibleModel):
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
         declarations: Digest of each declared top-level property.
         parts: Digest of each of their parts (see `parts.py`), by the digest of its path.
-        observed: The trusted undeclared values of cdkd's capture, or None if there was no capture.
+        observed: The capture: the trusted undeclared values after the deploy (see `capture.py`).
+        captured_by: `cdkd` if the state has a capture, or else `scanner`. Empty up to version 0.2.0.
+        schema_date: The date of the bundled schemas when the capture was taken.
         captured_names: The declared properties that the capture contained.
-        absorbed_paths: Where a later capture differs from `observed` although the template did not change.
+        absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
         acceptances: Ids of the acceptances that were applied, with the name of their property.
-        ended_acceptances: Ids of those that a template change ended. A rollback does not revive them.
+        ended_acceptances: Ids of those that a deploy ended. A rollback does not revive them.
     """
 
     state_etag: str
@@ -37,6 +40,8 @@ class DeploymentSnapshot(ExtensibleModel):
     declarations: dict[str, str]
     parts: dict[str, str] = Field(default={})
     observed: dict[str, Any] | None
+    captured_by: str = ""
+    schema_date: date = date.min
     captured_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
     acceptances: dict[str, str] = Field(default={})
@@ -59,7 +64,7 @@ class OpenFinding(ExtensibleModel):
 
 
 class UnresolvedSnapshot(ExtensibleModel):
-    """The live value at a path whose declared value is unknown.
+    """The live value at a path whose declared value is unknown, or can become unknown.
 
     Attributes:
         expected: Hash of the value that was first read, at the time `since`.
@@ -80,8 +85,8 @@ class ResourceSnapshot(ExtensibleModel):
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        tool_version: The Driftwarden version that read `values`.
-        values: The live values that the state does not record. Long ones are stored as hashes.
+        tool_version: The Driftwarden version that read the capture.
+        values: The scanner's part of the capture up to version 0.2.0. Now empty.
         unresolved: By the digest of their path.
         stack_tags: The (property, key) of each stack tag that the resource has had.
     """

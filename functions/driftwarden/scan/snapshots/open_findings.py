@@ -1,4 +1,4 @@
-"""Keeps a finding open when a deploy removes its declaration but leaves its live value."""
+"""Keeps a finding open when a deploy changes its declaration but leaves its live value."""
 
 from __future__ import annotations
 
@@ -47,6 +47,14 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
     if captured in ("", False):
         return captured  # Removing the declaration is how a template says "off".
     return ABSENT if finding.expected is None else finding.expected
+
+
+def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, encoder: ValueEncoder) -> Any:
+    """Return the value to expect for a declared list or element, if `captured` has the reported edit."""
+    if not isinstance(captured, list):
+        return earlier if encoder.digest(finding.path, captured) in finding.digests else captured
+    kept = exclude_open_finding(finding, captured, encoder)
+    return captured if kept == captured else kept + [e for e in list_or_empty(earlier) if e not in kept]
 
 
 def _get_default(record: ResourceState, path: Path) -> Any:

@@ -1,28 +1,30 @@
 """Detects changes at the paths whose declared value is unknown, by hashing what earlier scans saw there.
 
-An unknown value matches anything, so the comparison with the template cannot see these changes.
+An unknown value matches anything, so the comparison with the template cannot see these changes. A value that
+depends on a reference or a lookup can become unknown at any time, so it is hashed while it is still known.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_element, index_elements
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Source
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import overlaps
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder
-from driftwarden.scan.snapshots.unrecorded import is_externally_managed
-from driftwarden.secrets import MASK
+from driftwarden.scan.snapshots.hashing import ValueEncoder, is_keyed
+from driftwarden.secrets import MASK, OfflineResolver, resolve_baseline
 from driftwarden.secrets.digests import digest_declaration, digest_value
+from driftwarden.secrets.resolve import get_record_tokens
 
 
 class UnresolvedValueTracker:
@@ -32,55 +34,82 @@ class UnresolvedValueTracker:
         entries: The hashes to store after `compare`, by the digest of their path.
     """
 
-    def __init__(self, stored: Mapping[str, UnresolvedSnapshot], encoder: ValueEncoder, now: str) -> None:
+    def __init__(
+        self,
+        stored: Mapping[str, UnresolvedSnapshot],
+        encoder: ValueEncoder,
+        now: str,
+        scanner: ResourceScanner,
+    ) -> None:
         self.entries: dict[str, UnresolvedSnapshot] = {}
         self._stored = stored
         self._encoder = encoder
         self._record = encoder.record
+        self._offline_record = encoder.record.without_lookups or encoder.record
         self._now = now
+        self._scanner = scanner
+        self._deployed_at = str(self._record.deployed_at or scanner.state.origin.etag)
 
-    def compare(self, result: ResourceScanResult, context: ComparisonContext) -> list[Difference]:
-        """Return a difference for each value that changed although the resource was not deployed."""
-        baseline = self._encoder.baseline
-        # Without a deployment time, an edit cannot be told from a deployment of a new value.
-        if self._record.deployed_at is None or not _has_unknown(baseline.values):
-            return []
-        differ = ResourceDiffer.from_record(result.record, baseline.values, context)
-        reported = [item.path for item in result.differences]
-        found = []
-        for path, expected, live in _iter_unresolved(differ, differ.root, baseline.values, result.live):
+    def compare(self, result: ResourceScanResult) -> list[Difference]:
+        """Return a difference for each unknown value that changed although the resource was not deployed."""
+        unknown = tracked = self._index_unresolved(result, self._encoder.baseline.values)
+        if self._record.without_lookups or get_record_tokens(self._record):
+            offline = resolve_baseline(self._offline_record, self._scanner.state, OfflineResolver())
+            tracked = self._index_unresolved(result, offline.values)
+            tracked |= {path: item for path, item in unknown.items() if not overlaps(path, tracked)}
+        reported, found = [item.path for item in result.differences], []
+        for path, (live, matched) in tracked.items():
             key = digest_value(result.mask_path(Difference(path=path)))
-            if key in self._stored:
-                self.entries[key] = self._stored[key]
-            if live is not ABSENT and not _has_unknown(live) and not overlaps(path, reported):
-                found.append(self._track(key, path, live, sorted(set(_iter_matched(expected, live)))))
+            if old := self._stored.get(key):
+                self.entries[key] = old
+            if live is ABSENT or _has_unknown(live) or overlaps(path, reported):
+                continue
+            if old and not self._encoder.may_match(old.expected, matched):
+                # Version 0.2.0 hashed only the parts that were unknown.
+                is_same = path in unknown and self._encoder.may_match(old.expected, unknown[path][1])
+                old = old if overlaps(path, unknown) and not is_same else None
+            found.append(self._track(key, old, path, live, matched))
         return list(filter(None, found))
 
-    def _track(self, key: str, path: Path, live: Any, matched: list[str]) -> Difference | None:
-        is_secret = self._encoder.is_secret(path, live)
-        current = self._encoder.hash(matched, is_secret=is_secret)
-        if current is None:
-            return None
-        entry = UnresolvedSnapshot(
-            expected=current,
-            last_seen=current,
-            since=self._now,
-            declaration=digest_declaration(self._record, path),
-            deployed_at=str(self._record.deployed_at),
-        )
-        old = self._stored.get(key)
+    def _index_unresolved(
+        self, result: ResourceScanResult, values: Properties
+    ) -> dict[Path, tuple[Any, list[str]]]:
+        """Return the live value and its unknown parts at each path where `values` is unknown."""
+        if not _has_unknown(values):
+            return {}
+        differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
+        return {
+            path: (live, sorted(set(_iter_matched(expected, live))))
+            for path, expected, live in _iter_unresolved(differ, differ.root, values, result.live)
+        }
+
+    def _track(
+        self, key: str, old: UnresolvedSnapshot | None, path: Path, live: Any, matched: list[str]
+    ) -> Difference | None:
+        encoder, declaration = self._encoder, digest_declaration(self._offline_record, path)
         # A deployment explains a new value, but does not end a finding whose value is still live.
-        if old and (
-            (old.deployed_at, old.declaration) == (entry.deployed_at, entry.declaration)
-            or (old.declaration, old.last_seen) == (entry.declaration, current)
-        ):
-            entry = old.model_copy(update={"last_seen": current, "deployed_at": entry.deployed_at})
-        self.entries[key] = entry
+        if old and old.deployed_at != self._deployed_at:
+            old = (
+                old if old.declaration == declaration and encoder.may_match(old.last_seen, matched) else None
+            )
+        if old and not is_keyed(old.expected):
+            # A reference that cannot be resolved counts as a secret, but this one was known to be none.
+            encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
+        is_secret = encoder.is_secret(path, live)
+        if (current := encoder.hash(matched, is_secret=is_secret)) is None:
+            return None
+        entry = self.entries[key] = UnresolvedSnapshot(
+            expected=old.expected if old else current,
+            last_seen=current,
+            since=old.since if old else self._now,
+            declaration=declaration,
+            deployed_at=self._deployed_at,
+        )
         shown = current if is_secret else live
         is_accepted = any((item.path, item.value) == (path, shown) for item in self._record.acceptances)
-        if is_accepted or self._encoder.may_match(entry.expected, matched):
+        if is_accepted or encoder.may_match(entry.expected, matched):
             return None
-        declared = get_element(self._record.resource_type, self._encoder.baseline.display_values, path)
+        declared = get_element(self._record.resource_type, encoder.baseline.display_values, path)
         return Difference(
             path=path,
             expected=MASK if is_secret else declared,

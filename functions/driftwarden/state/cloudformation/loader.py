@@ -53,6 +53,7 @@ class StackLoader(Lookups):
         self._contents = catalog.get_contents(stack)
         self._rows = self._contents.list_resources()
         self._template = self._contents.get_template()
+        self._has_lookups = False
         self._children: dict[str, StackLoader | StateError] = {}
         ids = {
             name: row["PhysicalResourceId"]
@@ -117,6 +118,17 @@ class StackLoader(Lookups):
                 if "Condition" not in item or evaluate(str(item["Condition"])) is not False
             ]
 
+    def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
+        """Set `without_lookups` on the results of `load_records` that depend on a lookup."""
+        resolver, added = TemplateResolver(self._template, self.inputs), {}
+        for name, record in records.items() if self._has_lookups else ():
+            if (
+                not record.id_error
+                and (state := resolver.resolve_resource(name)).properties != record.properties
+            ):
+                added[name] = replace(record, without_lookups=state)
+        return records | added
+
     def _load_record(self, logical_id: str, row: Item) -> ResourceState:
         declaration = self._template.resources.get(logical_id)
         if declaration is None:
@@ -152,14 +164,14 @@ class StackLoader(Lookups):
         )
 
     def get_export(self, name: str) -> str:
-        with _translate_errors():
+        with self._look_up():
             exports = self._catalog.list_exports(self._stack)
         if name not in exports:
             raise ValueUnavailable("CloudFormation does not list the export")
         return exports[name]
 
     def get_nested_output(self, record: ResourceState, name: str) -> str:
-        with _translate_errors():
+        with self._look_up():
             return self._get_child(record).get_output(name)
 
     def get_output(self, name: str) -> str:
@@ -169,11 +181,21 @@ class StackLoader(Lookups):
         return MASK if self.resolver.is_secret_output(name) else self._stack.outputs[name]
 
     def read_attribute(self, record: ResourceState, name: str) -> Any:
+        self._has_lookups = True
         return self._read_attribute(self._catalog.api.region, record, name)
 
     def get_deployed_properties(self, logical_id: str) -> Item | None:
-        with _translate_errors():
+        with self._look_up():
             return self._contents.find_deployed_properties(logical_id)
+
+    @contextmanager
+    def _look_up(self) -> Iterator[None]:
+        """Turn a failed request into one unknown value, so that the rest of the stack is still compared."""
+        self._has_lookups = True
+        try:
+            yield
+        except StateError as error:
+            raise ValueUnavailable(str(error).rstrip("."), fixable=True) from error
 
     def _get_child(self, record: ResourceState) -> StackLoader:
         name = record.logical_id
@@ -199,12 +221,3 @@ def create_loader(
     for logical_id, child in zip(name.split("~")[1:], lineage[1:], strict=True):
         loader = loader.create_child(logical_id, child)
     return loader
-
-
-@contextmanager
-def _translate_errors() -> Iterator[None]:
-    """Turn a failed request into one unknown value, so that the rest of the stack is still compared."""
-    try:
-        yield
-    except StateError as error:
-        raise ValueUnavailable(str(error).rstrip("."), fixable=True) from error

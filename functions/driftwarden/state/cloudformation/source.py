@@ -202,12 +202,14 @@ class CloudFormationSource(StackSource):
             warnings=stack.warnings,
             tags=stack.tags,
             is_own=any(member.is_own for member in lineage),
+            is_stable=all(member.is_stable for member in lineage),
         )
 
     def _load_records(self, ref: StackRef, lineage: list[StackDescription]) -> dict[str, ResourceState]:
         catalog = self.get_catalog(ref.region)
         try:
-            records = create_loader(catalog, ref.name, lineage, self._read_attribute).load_records()
+            loader = create_loader(catalog, ref.name, lineage, self._read_attribute)
+            records = loader.add_offline_states(loader.load_records())
         except StateUnreadable as error:
             raise StateUnreadable(f"Stack {format_stack_name(ref)} cannot be compared. {error}") from None
         # A listing omits a deleted nested stack, so only its parent can report it.

@@ -148,8 +148,10 @@ def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any
     ) -> list[ResourceScanResult]:
         differ = SnapshotDiffer(scanner=scanner, hasher=lambda _: None, now="2025-01-31T08:15:00Z")
         snapshots = [differ.diff(result, None)[1] for result in results]
-        assert snapshots[1] is not None
-        snapshots[1].values["Description"] = "earlier"
+        deployment = snapshots[1] and snapshots[1].deployment
+        assert deployment
+        assert deployment.observed is not None
+        deployment.observed["Description"] = "earlier"
         compared = [result for result, _ in map(differ.diff, results, snapshots)]
         assert [result.used_prefetch for result in compared] == [True, False, True]
         return compared

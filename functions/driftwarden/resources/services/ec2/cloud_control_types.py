@@ -50,7 +50,10 @@ LAUNCH_TEMPLATE = ResourceType(
         ),
     },
     # Cloud Control does not return `LaunchTemplateData`, so only the version numbers show an edit.
-    non_schema_fields={"DefaultVersion": "DefaultVersionNumber", "LatestVersion": "LatestVersionNumber"},
+    non_schema_fields={
+        "DefaultVersion": "model.DefaultVersionNumber",
+        "LatestVersion": "model.LatestVersionNumber",
+    },
     derived_from=dict.fromkeys(_VERSIONS, ("LaunchTemplateData", "TagSpecifications", "VersionDescription")),
     version_counters=_VERSIONS,
 )
