@@ -334,3 +334,36 @@ def test_service_confirms_a_deletion_that_cloud_control_reports(
     assert account.scan().resources[0].outcome is not Outcome.DELETED
     gateway.delete_rest_api(restApiId=api)
     assert account.scan().resources[0].outcome is Outcome.DELETED
+
+
+@pytest.mark.parametrize("cause", ["rewritten", "changed", "deleted", "export denied", "event too old"])
+@pytest.mark.parametrize("is_edited", [True, False])
+def test_edit_is_found_when_the_declared_value_becomes_unknown(
+    account: Account, cause: str, *, is_edited: bool
+) -> None:
+    account.install_driftwarden()
+    ssm, bucket = account.client("ssm"), "arn:aws:s3:::data"
+    ssm.put_parameter(Name="bucket", Value=bucket, Type="String")
+    account.cfn.exports["Bucket"] = bucket
+    declared = {"export denied": {"Fn::ImportValue": "Bucket"}, "event too old": UNKNOWN_VALUE}
+    account.create_role()
+    put_policy(account, bucket)
+    deploy_policy(account, declared.get(cause, "{{resolve:ssm:bucket}}"), inline=True)
+    stack = account.cfn.stacks["Shop"]
+    if cause == "event too old":
+        properties = json.dumps(stack.template["Resources"]["Role"]["Properties"])
+        stack.add_event("Role", json.loads(properties.replace(json.dumps(UNKNOWN_VALUE), f'"{bucket}"')))
+    assert account.scan().resources[-1].cause is None
+
+    put_policy(account, "*" if is_edited else bucket)
+    stack.events.clear()
+    account.cfn.errors["ListExports"] = "AccessDenied"
+    ssm.put_parameter(Name="bucket", Value=bucket + "2" * (cause == "changed"), Type="String", Overwrite=True)
+    if cause == "deleted":
+        ssm.delete_parameter(Name="bucket")
+    expected = ["Role:Policies.data"] if is_edited else []
+    assert ("Policies.data" in account.run("drift", "Shop").out.partition("compared")[0]) is is_edited
+    assert account.find_drift() == account.find_drift() == expected
+    assert all(f.severity.level in ("critical", "high") for f in account.scan().findings)
+    put_policy(account, bucket)
+    assert account.find_drift() == []

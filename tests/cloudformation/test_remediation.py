@@ -134,3 +134,38 @@ def test_centrally_managed_stack_is_reverted_only_by_name(account: Account, name
         assert "only if you name it" in account.run("drift", selection, "--revert", "--yes").err
     assert account.get_timeout() == 120
     assert (account.run("drift", name, "--revert", "--yes").status, account.get_timeout()) == (0, 30)
+
+
+@pytest.mark.parametrize("scans", ["", "before", "before between"])
+def test_rollback_does_not_revive_an_acceptance(drifted: Account, scans: str) -> None:
+    accepted = drifted.get_timeout()
+    assert drifted.run(*ACCEPT).status == 0
+    for moment, seconds in (("before", 60), ("between", 30)):
+        if moment in scans:
+            assert drifted.find_drift() == []
+        drifted.deploy_queue({"VisibilityTimeout": seconds})
+        drifted.set_timeout(seconds)
+    assert (drifted.run(*REVERT).status, drifted.get_timeout(), drifted.find_drift()) == (0, 30, [])
+    for seconds in (accepted, 7):
+        drifted.set_timeout(seconds)
+        assert drifted.find_drift() == ["Jobs:VisibilityTimeout"]
+        assert (drifted.run(*REVERT, "--only", *DRIFT).status, drifted.get_timeout()) == (0, 30)
+
+
+def test_acceptance_survives_a_deployment_that_leaves_its_value(drifted: Account) -> None:
+    accepted = drifted.get_timeout()
+    assert drifted.run(*ACCEPT).status == 0
+    drifted.deploy_queue({"DelaySeconds": 0})
+    assert drifted.find_drift() == []
+    drifted.set_timeout(7)
+    assert (drifted.run(*REVERT).status, drifted.get_timeout()) == (0, accepted)
+
+
+def test_failed_stack_is_not_captured(account: Account) -> None:
+    account.install_driftwarden()
+    account.deploy_queue().set_status("UPDATE_ROLLBACK_FAILED")
+    account.scan()
+    assert '"observed"' not in account.read_bucket("reports")
+    account.deploy_queue()
+    account.scan()
+    assert '"observed"' in account.read_bucket("reports")

@@ -68,6 +68,31 @@ def test_accepted_value_is_expected_until_the_template_changes(harness: Any, que
         assert (get_changes(queue.scan()), drift().status) == ({}, 0)
 
 
+@pytest.mark.parametrize("options", [(), ("--expires", "2099-01-01")])
+def test_rollback_between_two_scans_ends_an_acceptance(queue: ShopStack, options: tuple[str, ...]) -> None:
+    edit(queue, VisibilityTimeout=5)
+    assert drift("--accept", "-y", *options).status == 0
+    queue.scan()
+    for seconds in (60, 30):
+        edit(queue, VisibilityTimeout=seconds)
+        queue.scans += 1
+        deploy(queue, VisibilityTimeout=seconds)
+    assert (drift("--strict").status, get_changes(queue.scan())) == (0, {})
+    edit(queue, VisibilityTimeout=5)
+    assert get_changes(queue.scan()) == {"Orders.VisibilityTimeout": (30, 5)}
+
+
+def test_rollback_that_removes_an_accepted_tag_ends_its_acceptance(harness: Any, queue: ShopStack) -> None:
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    assert drift("--strict", "--accept", "-y").status == 0
+    assert get_changes(queue.scan()) == {}
+    harness.sqs.untag_queue(QueueUrl=queue.url, TagKeys=["by"])
+    deploy(queue)
+    assert get_changes(queue.scan()) == {}
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
+    assert get_changes(queue.scan()).keys() == {"Orders.Tags.by"}
+
+
 @pytest.mark.parametrize("declared", [{}, {"DelaySeconds": 0}])
 def test_accepted_value_that_cdkd_does_not_capture_stays_expected(queue: ShopStack, declared: Any) -> None:
     deploy(queue, **declared)
@@ -206,6 +231,22 @@ def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
     assert get_changes(shop.scan()) == {}
     accepted = harness.s3.get_object(Bucket="state", Key=ACCEPTANCES_KEY)["Body"].read().decode()
     assert "battery" not in "".join((output, accepted, *map(harness.body, harness.stored())))
+
+
+def test_edit_is_found_when_the_referenced_secret_is_deleted(
+    harness: Any, queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
+    for side in ("properties", "observedProperties"):
+        queue.rows["Orders"][side]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"login": CANARY})
+    queue.write_state()
+    queue.scan()
+    boto3.client("secretsmanager").delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
+    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"login": f"other {CANARY}"})
+    assert get_changes(queue.scan()).keys() == {"Orders.Tags.login"}
+    assert "battery" not in "".join(map(harness.body, harness.stored()))
 
 
 def test_history_digests_do_not_depend_on_a_short_password(harness: Any, queue: ShopStack) -> None:

@@ -256,7 +256,9 @@ class TestSecrets:
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"].startswith("sealed:")
+        assert shop.load_snapshot()["resources"]["Worker"]["deployment"]["observed"]["Handler"].startswith(
+            "sealed:"
+        )
         assert shop.scan()["exitStatus"] == 0
         planted(f"b{CANARY}")
         assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}

@@ -43,7 +43,8 @@ def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool
 
 def prefer_declared(result: ResourceScanResult, difference: Difference) -> Difference:
     """Return the difference with the expected value of the template or an acceptance, if either has one."""
-    for own in result.without_snapshot or ():
+    # The template's value is already expected if the snapshot shows that a deploy ended an acceptance.
+    for own in (difference.source is not Source.TEMPLATE and result.without_snapshot) or ():
         if own.path == difference.path and own.source in (Source.TEMPLATE, Source.ACCEPTANCE):
             return replace(difference, expected=own.expected)
     return difference

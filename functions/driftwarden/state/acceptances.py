@@ -58,7 +58,7 @@ class AcceptanceEntry(ExtensibleModel):
     expires: str = Field(default="", pattern=r"^(\d{4}-\d\d-\d\d)?$")
 
     @classmethod
-    def from_acceptance(cls, acceptance: Acceptance, record: ResourceState, origin: StateOrigin) -> Self:
+    def from_acceptance(cls, acceptance: Acceptance, record: ResourceState, revision: str = "") -> Self:
         """Create an entry that stays valid until the resource or its declared value changes."""
         values = {"value": acceptance.value, "previous": acceptance.previous}
         declaration, collection = _compute_digests(record, acceptance.path)
@@ -72,7 +72,7 @@ class AcceptanceEntry(ExtensibleModel):
             expires=acceptance.expires,
             declaration_digest=declaration,
             collection_digest=collection,
-            revision=_get_revision(record, origin),
+            revision=revision,
         )
 
     def to_acceptance(self) -> Acceptance:
@@ -215,7 +215,8 @@ def _merge_entries(
     originals = {entry.path: entry.to_acceptance().previous for entry in current}
     new = {item.path: replace(item, previous=originals.get(item.path, item.previous)) for item in added}
     kept = [e for e in current if not any(e.path[: depth + 1] in new for depth in range(len(e.path)))]
-    return [*kept, *(AcceptanceEntry.from_acceptance(item, record, origin) for item in new.values())]
+    revision = _get_revision(record, origin)
+    return [*kept, *(AcceptanceEntry.from_acceptance(item, record, revision) for item in new.values())]
 
 
 def _get_revision(record: ResourceState, origin: StateOrigin) -> str:

@@ -32,6 +32,7 @@ from driftwarden.core.property_paths import (
     replace_value,
 )
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.hashing import ValueEncoder, is_hashed
@@ -41,18 +42,26 @@ from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
 def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
     """Return the live values that neither the template nor cdkd's capture records, including secrets."""
-    declared, captured, read = record.properties, record.observed or {}, result.read_context
-    aliases = {alias for name in (*declared, *captured) for alias in get_aliases(record.resource_type, name)}
+    declared, captured, read = _get_declared(result, record), record.observed or {}, result.read_context
+    root = get_root_context(record.resource_type)
     values = {
         name: value
         for name, value in (result.live or {}).items()
-        if name not in captured
-        and (not is_policy(declared[name]) if name in declared else name not in aliases)
+        if captured.keys().isdisjoint((name, *get_aliases(record.resource_type, name)))
+        and not (name in root.rules.defined_children or is_policy(declared.get(name)))
     }
     fields = {name: read.get(path) for name, path in read.spec.non_schema_fields.items()} if read else {}
-    root = get_root_context(record.resource_type)
     undeclared = _drop_managed(root, drop_declared(values, declared), declared)
     return undeclared | {name: value for name, value in fields.items() if value is not ABSENT}
+
+
+def _get_declared(result: ResourceScanResult, record: ResourceState) -> Properties:
+    """Return the declared properties, with those defined indirectly, and under each name that AWS may use."""
+    spec, expanded = get_declaration(record.resource_type), result.record.properties
+    defined = {name for item in (spec.expansions if spec else ()) for name in item.targets}
+    declared = {**record.properties, **{name: expanded[name] for name in defined & expanded.keys()}}
+    aliases = {alias: name for name in declared for alias in get_aliases(record.resource_type, name)}
+    return {alias: declared[name] for alias, name in aliases.items()} | declared
 
 
 def drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]:
@@ -62,7 +71,7 @@ def drop_declared(captured: Properties, declared: Properties) -> dict[str, Any]:
         template = get_ignoring_case(declared, name)
         if isinstance(value, Mapping) and isinstance(template, Mapping):
             remaining[name] = drop_declared(value, template)
-        elif isinstance(value, Mapping | list) and isinstance(template, str) and has_unknown(template):
+        elif isinstance(template, str) and has_unknown(template):
             remaining[name] = UNKNOWN
         elif (
             template is ABSENT
@@ -122,7 +131,7 @@ class CaptureComparison:
         self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
-        self._expected = self._merge(root, self._stored, self._current, record.properties)
+        self._expected = self._merge(root, self._stored, self._current, _get_declared(result, record))
 
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their values are in the stored form."""
@@ -189,9 +198,15 @@ class CaptureComparison:
         prop, live = parent.get_child(name), fields.get(name, UNKNOWN)
         if stored is not ABSENT or live is UNKNOWN:
             return prop.create_only and is_deeply_empty(stored) and live is not UNKNOWN
+        if prop.create_only or is_deeply_empty(live) or parent.is_new_field(name, self._record.schema_date):
+            return True
         default = prop.get_default(fields, self._result.live)
-        is_new = parent.is_new_field(name, self._record.schema_date)
-        return is_new or prop.create_only or default in (UNKNOWN, live) or is_deeply_empty(live)
+        is_object = default is ABSENT and isinstance(live, Mapping) and prop.shape.properties
+        if is_object and all(self._is_filled_in(prop, key, ABSENT, live) for key in live):
+            return True
+        # A schema's default can apply only if its object is set, as with `EventBridgeEnabled`.
+        is_default = default == live and prop.has_reliable_default
+        return is_default or default is UNKNOWN or live == prop.declaration.reset_value
 
     def _merge_elements(
         self, prop: PropertyContext, stored: list[Any], live: list[Any], declared: list[Any]

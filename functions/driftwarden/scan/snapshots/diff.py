@@ -263,9 +263,10 @@ def _restore_absorbed(
         value = map_leaves(stored, lambda leaf: MASK if any(iter_tokens(leaf)) else leaf)
         value = encoder.restore(value, get_value(result.live, path))
         if declared is not ABSENT and stored == encoder.encode_value(path, declared):
-            # It was restored from the template, so it lacks the fields that AWS fills in.
+            if not isinstance(get_value(record.observed, path), list):
+                # It was restored from the template, so it lacks the fields that AWS fills in.
+                template_paths.append(path)
             observed = replace_value(observed, path, declared)
-            template_paths.append(path)
         elif not any(iter_tokens([*path, value])):
             observed = replace_value(observed, path, value)
     current = (a for a in record.acceptances if identify_acceptance(a) not in deployment.ended_acceptances)

@@ -1,0 +1,89 @@
+"""Deploy, edit and scan one resource of either source in memory, with its snapshot."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from unittest.mock import patch
+
+from driftwarden.aws.clients import Clients
+from driftwarden.compare import ComparisonContext
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import DriftPolicy
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import LiveResource, Properties, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.snapshots.diff import SnapshotDiffer
+from driftwarden.scan.snapshots.document import ResourceSnapshot
+from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.secrets import OfflineResolver
+
+SOURCES = ("cdkd", "cloudformation")
+_ACCESS = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+_START = datetime(2026, 1, 1, tzinfo=UTC)
+
+
+class WatchedResource:
+    """A resource that was deployed with `record.properties` and then had the `live` properties."""
+
+    def __init__(
+        self,
+        source: str,
+        record: ResourceState,
+        live: Properties,
+        *,
+        siblings: Sequence[ResourceState] = (),
+        ref: StackRef | None = None,
+        account: str | None = "111122223333",
+    ) -> None:
+        self.record, self.is_stable = record, True
+        self.snapshot: ResourceSnapshot | None = None
+        self.differences: list[Difference] = []
+        self._is_cdkd, self._siblings, self._account = source == "cdkd", siblings, account
+        self._ref = ref or StackRef("Shop", "us-east-1")
+        self._deployments = 0
+        self.deploy(record.properties, live)
+
+    def deploy(self, declared: Properties, live: Properties) -> None:
+        """Update the resource. cdkd captures what is live at that time."""
+        self._deployments += 1
+        self.live = live
+        self.record = replace(
+            self.record,
+            properties=declared,
+            observed=live if self._is_cdkd else None,
+            deployed_at=None if self._is_cdkd else _START + timedelta(days=self._deployments),
+        )
+
+    def scan(self, live: Properties | None = None) -> list[str]:
+        """Return the paths of the unsuppressed differences, after replacing the live properties if given."""
+        self.live = self.live if live is None else live
+        records = {record.logical_id: record for record in (*self._siblings, self.record)}
+        origin = StateOrigin(etag=str(self._deployments), stack_arn="" if self._is_cdkd else "arn")
+        scanner = ResourceScanner(
+            state=StackState(
+                ref=self._ref, version=8, records=records, origin=origin, is_stable=self.is_stable
+            ),
+            access=_ACCESS,
+            resolver=OfflineResolver(),
+            policy=DriftPolicy(strict=True, undeclared="drift"),
+            context=ComparisonContext(
+                region=self._ref.region, account_id=self._account, stack=self._ref.name, siblings=records
+            ),
+        )
+        differ = SnapshotDiffer(scanner=scanner, hasher=create_hasher(b"key"), now="2026-01-01T00:00:00Z")
+        with patch.multiple(
+            "driftwarden.scan.resource",
+            run_read=lambda _: LiveResource(self.live),
+            find_parent_type=lambda _: None,
+            check_foreign_policies=lambda differences, *_: (differences, []),
+        ):
+            result, snapshot = differ.diff(scanner.scan_resource(self.record), self.snapshot)
+        assert result.live is not None, result.resource.reason
+        assert snapshot is not None
+        self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
+        self.differences = [item for item in result.differences if not item.suppression]
+        return sorted(format_path(item.path) for item in self.differences)
