@@ -140,6 +140,7 @@ def test_sources_find_the_same_edits() -> None:
 
 @needs_corpus
 @pytest.mark.recorded
+@pytest.mark.slow
 def test_sources_find_the_same_edits_of_recorded_resources() -> None:
     found = count_found(CORPUS / "readbacks.jsonl")
     assert Counter(MIN_FOUND_FOR_CDKD) - found["cdkd"] == Counter()

@@ -23,7 +23,7 @@ from driftwarden.compare.split import find_differences
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import (
     get_value,
     iter_differing_paths,
@@ -153,7 +153,7 @@ class CaptureComparison:
         """Return the capture with the values that became available, but none that the scan reported."""
         values = self._stored if self._expected == self._stored else self._encoder.encode(self._expected)
         for item in self._result.differences:
-            path = self._result.mask_path(item.parent or item)
+            path: Path = self._result.mask_path(item.parent or item)
             while path[1:] and not isinstance(get_value(values, path[:-1]), Mapping):
                 path = path[:-1]
             if path and path[0] not in (self._record.observed or ()):

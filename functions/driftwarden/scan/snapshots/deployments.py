@@ -286,7 +286,7 @@ class DeploymentChange:
         for path, value in values.items():
             earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
         if not self._has_new_settings:
-            earlier = dict.fromkeys(capture) | earlier  # See `CaptureComparison.iter_changes`.
+            earlier = {**dict.fromkeys(capture), **earlier}  # See `CaptureComparison.iter_changes`.
         record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
         result = compare(record, earlier, capture, context)
         differing = [change.path for change in (*result.changes, *result.undeclared)]
