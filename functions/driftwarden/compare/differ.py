@@ -28,6 +28,7 @@ from driftwarden.compare.objects import (
     are_both_disabled,
     diff_entries,
     flatten_api_fields,
+    is_new_field,
     selects_other_variant,
 )
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -317,7 +318,7 @@ class ResourceDiffer:
 
     @trace_rule("The schemas did not know this field at the capture, so AWS may have started to return it.")
     def _is_new_field(self, prop: PropertyContext, parent: PropertyContext) -> bool:
-        is_new = parent.is_new_field(str(prop.path[-1]), self.record.schema_date)
+        is_new = is_new_field(parent, str(prop.path[-1]), self.record.schema_date)
         return is_new and self.template.get_value(prop) is ABSENT
 
     def _replace_deprecated_fields(

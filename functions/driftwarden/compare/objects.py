@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from datetime import date
 from typing import Any
 
 from driftwarden.compare.explain import Verdict, record_decision
@@ -10,6 +11,7 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import has_enabled_false, is_canonically_equal
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.schema import was_path_known
 
 
 def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -19,6 +21,15 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
         if convert and isinstance(value[key], Mapping):
             value = {**{name: item for name, item in value.items() if name != key}, **convert(value[key])}
     return value
+
+
+def is_new_field(prop: PropertyContext, name: str, schema_date: date) -> bool:
+    """Return whether a field of the object `prop` was unknown to the bundled schemas of a date."""
+    path = (*prop.pattern, prop.get_schema_name(name))
+    has_fields = bool(prop.shape.properties) and not (prop.free or prop.closed)
+    if not has_fields or was_path_known(prop.rules.name, path, schema_date):
+        return False
+    return path[-1] in prop.shape.properties or path not in prop.rules.declarations
 
 
 def selects_other_variant(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from datetime import date
 from functools import cache, cached_property
 from typing import Any, Final
 
 from driftwarden.compare import name_rules
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, was_path_known
+from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.expansion import DefinedChildren
@@ -188,14 +187,6 @@ class PropertyContext:
             alias = name_rules.FIELD_ALIASES.get(name, name)
             return alias if alias in schema_names else name
         return next((other for other in schema_names if other.lower() == name.lower()), name)
-
-    def is_new_field(self, name: str, schema_date: date) -> bool:
-        """Return whether a field of this object was unknown to the bundled schemas of a date."""
-        path = (*self.pattern, self.get_schema_name(name))
-        has_fields = bool(self.shape.properties) and not (self.free or self.closed)
-        if not has_fields or was_path_known(self.rules.name, path, schema_date):
-            return False
-        return path[-1] in self.shape.properties or path not in self.rules.declarations
 
     @cached_property
     def element(self) -> PropertyContext:

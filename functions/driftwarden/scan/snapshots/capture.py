@@ -18,11 +18,13 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.kms import is_resolved_alias
+from driftwarden.compare.objects import is_new_field
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import (
     get_value,
@@ -153,6 +155,8 @@ class CaptureComparison:
         """Return the capture with the values that became available, but none that the scan reported."""
         values = self._stored if self._expected == self._stored else self._encoder.encode(self._expected)
         for item in self._result.differences:
+            if item.kind is Kind.ADDITION or (item.parent and item.is_expected and item.expected is ABSENT):
+                continue  # A child or another stack's element is never compared with the capture.
             path: Path = self._result.mask_path(item.parent or item)
             while path[1:] and not isinstance(get_value(values, path[:-1]), Mapping):
                 path = path[:-1]
@@ -187,8 +191,11 @@ class CaptureComparison:
         stored, fields = stored if isinstance(stored, Mapping) else {}, {}
         for name in {**live, **stored}:
             before, after = stored.get(name, ABSENT), live.get(name, ABSENT)
-            if before != after and not self._is_filled_in(prop, name, before, {**declared, **live}):
-                after = self._merge(prop.get_child(name), before, after, get_ignoring_case(declared, name))
+            template = get_ignoring_case(declared, name)
+            if before != after and not (
+                template is ABSENT and self._is_filled_in(prop, name, before, {**declared, **live})
+            ):
+                after = self._merge(prop.get_child(name), before, after, template)
             if after is not ABSENT:
                 fields[name] = after
         return fields
@@ -198,7 +205,7 @@ class CaptureComparison:
         prop, live = parent.get_child(name), fields.get(name, UNKNOWN)
         if stored is not ABSENT or live is UNKNOWN:
             return prop.create_only and is_deeply_empty(stored) and live is not UNKNOWN
-        if prop.create_only or is_deeply_empty(live) or parent.is_new_field(name, self._record.schema_date):
+        if prop.create_only or is_deeply_empty(live) or is_new_field(parent, name, self._record.schema_date):
             return True
         default = prop.get_default(fields, self._result.live)
         is_object = default is ABSENT and isinstance(live, Mapping) and prop.shape.properties
