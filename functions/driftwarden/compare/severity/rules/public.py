@@ -210,15 +210,6 @@ RULES: Final = (
         symmetric=True,
     ),
     BuiltinRule(
-        id="P-API-JWT",
-        types="ApiGateway::Method ApiGatewayV2::Route",
-        paths="AuthorizationScopes Authorizer",
-        when=is_changed,
-        level=SeverityLevel.HIGH,
-        reason="the authorizer may accept different tokens",
-        symmetric=True,
-    ),
-    BuiltinRule(
         id="P-GQL",
         types="AppSync::GraphQLApi",
         paths="**.AuthenticationType",
