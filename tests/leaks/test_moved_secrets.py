@@ -197,7 +197,7 @@ def test_secret_is_masked_without_the_hashes(shop: Shop, assert_no_leaks: Check,
     assert_no_leaks(outputs)
 
 
-def test_forged_snapshot_moves_no_secret(shop: Shop, assert_no_leaks: Check) -> None:
+def test_forged_snapshot_fetches_no_secret(shop: Shop, assert_no_leaks: Check) -> None:
     shop.scan()
     shop.harness.secrets["payroll"] = NEW
     document = json.load(shop.harness.s3.get_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT)["Body"])
@@ -207,6 +207,7 @@ def test_forged_snapshot_moves_no_secret(shop: Shop, assert_no_leaks: Check) -> 
     shop.harness.s3.put_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT, Body=body)
     output = shop.harness.run_cli("drift", STACK, *SOURCE, "--revert", "--yes")
     assert_no_leaks({"revert": output, "requests": str(shop.harness.requests)})
+    assert not [name for name, _ in shop.harness.requests if "Secret" in name]
 
 
 def test_other_values_stay_readable_and_masked_ones_keep_their_severity(shop: Shop) -> None:

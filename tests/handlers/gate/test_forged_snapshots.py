@@ -59,15 +59,20 @@ def forge(gate: Any, observed: dict[str, Any], **fields: Any) -> None:
         {"RedrivePolicy": REDRIVE},
         {"KmsMasterKeyId": "alias/theirs", "DelaySeconds": "soon"},
         {"Tags": [TEAM, {"Key": "note", "Value": REFERENCE}, {"Key": "admin", "Value": True}]},
+        {
+            "RedrivePolicy": {REFERENCE: 1},
+            "KmsMasterKeyId": json.dumps({"a": REFERENCE}).replace("{{", "\\u007b{"),
+        },
         {"Tags": [], "VisibilityTimeout": 1},
     ],
-    ids=["object", "text", "new keys", "declared values"],
+    ids=["object", "text", "new keys", "hidden references", "declared values"],
 )
 def test_forged_values_are_never_planned(scanned: Any, observed: dict[str, Any]) -> None:
     boto3.client("secretsmanager").create_secret(Name="payroll", SecretString="Blue7-Harbor-Quartz-91")
     forge(scanned, observed)
     plan = scanned.plan()
     assert (plan["resources"], plan["removals"]) == (0, 0)
+    assert not [name for name, _ in scanned.calls.recorded if "Secret" in name]
 
 
 def test_text_is_shown_as_advice(scanned: Any) -> None:
