@@ -13,6 +13,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import LiveResource, Properties, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource import ResourceScanner
@@ -42,6 +43,7 @@ class WatchedResource:
         self.record, self.is_stable = record, True
         self.snapshot: ResourceSnapshot | None = None
         self.differences: list[Difference] = []
+        self.decisions: dict[str, str] = {}
         self._is_cdkd, self._siblings, self._account = source == "cdkd", siblings, account
         self._ref = ref or StackRef("Shop", "us-east-1")
         self._deployments = 0
@@ -58,7 +60,12 @@ class WatchedResource:
             deployed_at=None if self._is_cdkd else _START + timedelta(days=self._deployments),
         )
 
-    def scan(self, live: Properties | None = None) -> list[str]:
+    def explain(self, live: Properties | None = None) -> dict[str, str]:
+        """Scan, and return what `--why` says about each path."""
+        self.scan(live, why=True)
+        return self.decisions
+
+    def scan(self, live: Properties | None = None, *, why: bool = False) -> list[str]:
         """Return the paths of the unsuppressed differences, after replacing the live properties if given."""
         self.live = self.live if live is None else live
         records = {record.logical_id: record for record in (*self._siblings, self.record)}
@@ -69,6 +76,7 @@ class WatchedResource:
             ),
             access=_ACCESS,
             resolver=OfflineResolver(),
+            records_decisions=why,
             policy=DriftPolicy(strict=True, undeclared="drift"),
             context=ComparisonContext(
                 region=self._ref.region, account_id=self._account, stack=self._ref.name, siblings=records
@@ -86,4 +94,5 @@ class WatchedResource:
         assert snapshot is not None
         self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
         self.differences = [item for item in result.differences if not item.suppression]
+        self.decisions = {row.path: row.verdict for row in explain_result(result)} if why else {}
         return sorted(format_path(item.path) for item in self.differences)

@@ -338,3 +338,24 @@ class TestAcceptances:
             rule.scan()
         rule.deploy(targets(JOBS, MAIL), targets(JOBS, MAIL))
         assert (rule.scan(), rule.scan(accepted)) == ([], ["Targets"])
+
+
+class TestDecisions:
+    EXPIRY = f"{RULES}[0].ExpirationInDays"
+
+    @both_sources
+    def test_field_added_to_a_list_element_is_drift(self, source: str) -> None:
+        bucket = watch(source, "S3::Bucket", lifecycle(TIDY))
+        assert bucket.explain() == {"LifecycleConfiguration": "equal"}
+        assert bucket.explain(lifecycle(TIDY | {"ExpirationInDays": 1})) == {RULES: "drift"}
+
+    def test_undeclared_field_is_unchecked_until_an_earlier_scan_captured_it(self) -> None:
+        record = make_record("S3::Bucket", lifecycle(TIDY))
+        bucket = WatchedResource("cloudformation", record, lifecycle(TIDY | {"ExpirationInDays": 1}))
+        assert bucket.explain()[self.EXPIRY] == "not checked"
+        assert set(bucket.explain().values()) <= {"equal", "explained"}
+
+    def test_field_that_the_capture_does_not_hold_stays_unchecked(self) -> None:
+        queue = watch("cloudformation", "SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5, "Old": 1})
+        decisions = queue.explain({"DelaySeconds": 5, "Old": 1, "New": 2})
+        assert decisions == {"DelaySeconds": "equal", "Old": "equal", "New": "not checked"}

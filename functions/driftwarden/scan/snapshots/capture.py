@@ -17,6 +17,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.kms import is_resolved_alias
 from driftwarden.compare.objects import is_new_field
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -109,6 +110,17 @@ def _is_object_list(value: Any) -> bool:
     return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
 
 
+def _iter_unchanged(path: Path, stored: Any, live: Any) -> Iterator[Path]:
+    if live and isinstance(live, Mapping):
+        for name, item in live.items():
+            yield from _iter_unchanged((*path, name), get_value(stored, (name,)), item)
+    elif live and isinstance(live, list) and isinstance(stored, list):
+        for index, item in enumerate(live):
+            yield from _iter_unchanged((*path, index), item, item) if item in stored else ()
+    elif path and stored == live != MASK:
+        yield path
+
+
 class CaptureComparison:
     """Compares one read of a resource with the scanner's part of its capture.
 
@@ -150,6 +162,11 @@ class CaptureComparison:
             if overlaps(item.path, paths):
                 before = ABSENT if item.expected is None else encode(item.path, item.expected)
                 yield replace(item, expected=before, live=encode(item.path, item.live), parent=None)
+
+    def iter_decisions(self, earlier: Properties) -> Iterator[Decision]:
+        """Yield a decision for each value that is as in the capture that an earlier scan stored."""
+        for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
+            yield Decision(path, Verdict.EQUAL, "The live value equals the one that a scanner captured.")
 
     def update_capture(self) -> dict[str, Any]:
         """Return the capture with the values that became available, but none that the scan reported."""

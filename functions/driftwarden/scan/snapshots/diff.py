@@ -93,6 +93,10 @@ class SnapshotDiffer:
         tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner)
         result = replace(result, differences=(*result.differences, *tracker.compare(result)))
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
+        earlier = stored.deployment if stored else None
+        if self.scanner.records_decisions and earlier and earlier.observed:
+            # After a deployment, `capture` has parts of this read, which prove nothing about it.
+            result = replace(result, decisions=(*result.decisions, *capture.iter_decisions(earlier.observed)))
         if not state.is_stable:
             return result, stored or self._create_snapshot()
         return result, snapshot.model_copy(
