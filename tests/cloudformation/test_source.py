@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import StateBucketError, StateError, StateNotFound
+from driftwarden.core.errors import StateBucketError, StateConflict, StateError, StateNotFound
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.storage.keys import LATEST, build_latest_key, parse_stack_key
 from driftwarden.scan.read.quotas import RateLimiter
@@ -274,3 +274,14 @@ def test_each_request_to_cloudformation_waits_for_its_quota(
     account.open_source().load(SHOP)
     assert waited.count(("cloudformation", "ListStackResources")) > 1
     assert sorted(waited) == sorted(("cloudformation", name) for name in account.cfn.calls)
+
+
+@pytest.mark.parametrize("failed", [0, 1], ids=["parent", "nested stack"])
+def test_nested_stack_is_not_writable_if_it_or_its_parent_failed(account: Account, failed: int) -> None:
+    stack = deploy_nested(account)[failed]
+    account.open_source().check_writable(CHILD)
+    stack.set_status("UPDATE_ROLLBACK_FAILED")
+    with pytest.raises(
+        StateConflict, match=f"while {stack.description['StackName']} is UPDATE_ROLLBACK_FAILED"
+    ):
+        account.open_source().check_writable(CHILD)

@@ -77,6 +77,20 @@ def test_known_denied_or_merely_mentioned_account_is_not(target: str, before: An
     assert "A-ACCOUNT" not in list_rules(target, before, after)
 
 
+def test_second_account_beside_a_known_one_is_critical() -> None:
+    known, both = (policy("Allow", {"AWS": accounts}) for accounts in ([OTHER], [OTHER, "999900002222"]))
+    assert "A-ACCOUNT" in list_rules("KMS::Key KeyPolicy", known, both)
+    assert "A-ACCOUNT" not in list_rules("KMS::Key KeyPolicy", both, known)
+    second = QUEUE.replace(OTHER, "999900002222")
+    assert "A-ACCOUNT" in list_rules("SSM::Parameter Value", QUEUE, f"{QUEUE},{second}")
+
+
+@pytest.mark.parametrize(("operator", "is_admitted"), [("StringEquals", True), ("StringNotEquals", False)])
+def test_account_that_a_grant_excludes_is_not_critical(operator: str, is_admitted: bool) -> None:
+    edited = policy("Allow", {"AWS": "111122223333"}, Condition={operator: {"aws:SourceAccount": OTHER}})
+    assert ("A-ACCOUNT" in list_rules("KMS::Key KeyPolicy", OWN, edited)) is is_admitted
+
+
 def test_malformed_trusted_account_is_an_error() -> None:
     with pytest.raises(ConfigurationError, match="12-digit"):
         parse_rules('trusted_accounts = ["*"]')

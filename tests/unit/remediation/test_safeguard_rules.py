@@ -1,0 +1,217 @@
+"""Which values a bulk revert leaves alone, and which losses the plan warns about."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from botocore.exceptions import ConnectionClosedError
+
+from driftwarden.core.answer import Answer
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, SeverityLevel
+from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.stack import ScanSettings
+from tests.support.scanners import make_record, make_scanner, rescan_offline
+from tests.unit.remediation.conftest import Requests
+
+Stubs = tuple[Requests, dict[str, Any]]
+
+POLICY_ARN = "arn:aws:iam::111122223333:policy/incident"
+DENIES = "it denies access"
+MARKED = "it is marked as another tool's"
+REPLACES = "it may replace a declared resource that is missing"
+SECRET = "Vb27kQe90sLm4431"
+ALLOW = {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "*"}
+DENY = {"Effect": "Deny", "Action": "s3:*", "Resource": "*"}
+
+
+def build_policy(*statements: Any) -> dict[str, Any]:
+    return {"Version": "2012-10-17", "Statement": list(statements)}
+
+
+def scan(
+    record: ResourceState, live: dict[str, Any], siblings: Sequence[ResourceState] = ()
+) -> tuple[ResourceScanResult, ResourceScanner]:
+    scanner = make_scanner(record, siblings, "drift")
+    return rescan_offline(scanner, record, live, ScanSettings(undeclared="drift")), scanner
+
+
+def find_safeguard(
+    kind: str,
+    expected: dict[str, Any],
+    live: dict[str, Any],
+    siblings: Sequence[ResourceState] = (),
+    **changes: Any,
+) -> Safeguard | None:
+    """Return the safeguard of the only difference, after applying `changes` to that difference."""
+    result, scanner = scan(make_record(kind, expected, expected), live, siblings)
+    (difference,) = result.differences
+    return SafeguardFinder(result, scanner).find(replace(difference, **changes))
+
+
+def get_reason(safeguard: Safeguard | None) -> str:
+    return safeguard.reason if safeguard else ""
+
+
+def find_reason(path: Path, expected: Any, live: Any) -> str:
+    """Return the reason for a difference of a type that declares no safeguards."""
+    finder = SafeguardFinder(*scan(make_record("SQS::Queue", {}), {}))
+    return get_reason(finder.find(Difference(path=path, expected=expected, live=live)))
+
+
+@pytest.mark.parametrize(
+    ("expected", "live", "reason"),
+    [
+        ([ALLOW], [ALLOW, DENY], DENIES),
+        ([DENY], [DENY, DENY | {"Resource": "arn:aws:s3:::logs"}], DENIES),
+        ([DENY], [DENY | {"Action": "iam:*"}], DENIES),
+        ([DENY | {"Sid": "Own"}], [DENY | {"Sid": "Incident", "Action": "iam:*"}], DENIES),
+        ([DENY | {"Sid": "Own"}], [DENY | {"Sid": "Own", "Action": "iam:*"}], ""),
+        ([DENY], [DENY | {"Resource": "arn:aws:s3:::logs"}], ""),
+        ([ALLOW, DENY], [ALLOW], ""),
+        ([ALLOW], [ALLOW, ALLOW | {"Action": "sqs:*"}], ""),
+    ],
+    ids=["added", "second", "swapped", "other Sid", "same Sid", "same action", "deleted", "grant"],
+)
+def test_added_denial_is_kept_and_edited_denial_is_restored(expected: Any, live: Any, reason: str) -> None:
+    assert find_reason(("Policy",), build_policy(*expected), build_policy(*live)) == reason
+
+
+@pytest.mark.parametrize(
+    ("path", "expected", "live", "reason"),
+    [
+        (("ReservedConcurrentExecutions",), ABSENT, 0, DENIES),
+        (("ReservedConcurrentExecutions",), 0, 5, ""),
+        (("PermissionsBoundary",), ABSENT, "boundary", DENIES),
+        (("PermissionsBoundary",), "declared", "edited", ""),
+        (("PermissionsBoundary",), "declared", ABSENT, ""),
+        (("PublicAccessBlockConfiguration", "BlockPublicAcls"), False, True, DENIES),
+        (("Rules",), [], [{"Name": "incident", "Action": {"Block": {}}}], DENIES),
+        (("Rules",), [], [{"Name": "partner", "Action": {"Allow": {}}}], ""),
+        (("ManagedPolicyArns",), ["read"], ["read", "AWSCompromisedKeyQuarantineV3"], DENIES),
+        (("Tags", "ManagedBy"), ABSENT, "pipeline", MARKED),
+        (("Tags", "ManagedBy"), "declared", "edited", ""),
+        (("Tags", "ManagedBy"), "declared", ABSENT, ""),
+        (("Tags", "team"), ABSENT, "orders", ""),
+    ],
+)
+def test_blocking_or_marked_field_is_kept_only_if_the_revert_takes_it_away(
+    path: Path, expected: Any, live: Any, reason: str
+) -> None:
+    assert find_reason(path, expected, live) == reason
+
+
+@pytest.mark.parametrize(
+    ("awaits_deployment", "reason"), [(False, "ownership could not be checked"), (True, "")]
+)
+def test_value_of_unknown_ownership_needs_its_path(awaits_deployment: bool, reason: str) -> None:
+    unknown = Answer.unknown("a stack is unreadable", awaits_deployment=awaits_deployment)
+    safeguard = find_safeguard("SQS::Queue", {"DelaySeconds": 1}, {"DelaySeconds": 2}, is_foreign=unknown)
+    assert get_reason(safeguard) == reason
+
+
+def test_declared_safeguard_is_rated_high_with_its_warning() -> None:
+    live = {"LoadBalancerNames": ["blue", "green"]}
+    safeguard = find_safeguard("AutoScaling::AutoScalingGroup", {"LoadBalancerNames": ["blue"]}, live)
+    assert safeguard
+    assert (safeguard.level, bool(safeguard.consequence)) == (SeverityLevel.HIGH, True)
+
+
+@pytest.mark.parametrize(
+    ("path", "value", "from_snapshot", "is_kept"),
+    [
+        (("DelaySeconds",), 2, True, True),
+        (("DelaySeconds",), 2, False, False),
+        (("DelaySeconds",), 1, True, False),
+        (("VisibilityTimeout",), 2, True, False),
+    ],
+)
+def test_snapshot_alone_does_not_undo_an_acceptance(
+    path: Path, value: int, from_snapshot: bool, is_kept: bool
+) -> None:
+    result, scanner = scan(make_record("SQS::Queue", {"DelaySeconds": 1}), {"DelaySeconds": 2})
+    (difference,) = result.differences
+    acceptance = Acceptance(path=path, value=value, accepted_by="ann", accepted_at="2025-01-31T08:15:00Z")
+    result = replace(
+        result,
+        record=replace(result.record, acceptances=(acceptance,)),
+        without_snapshot=() if from_snapshot else (difference,),
+    )
+    assert (
+        "acceptance has ended" in get_reason(SafeguardFinder(result, scanner).find(difference))
+    ) is is_kept
+
+
+class TestAttachedPolicy:
+    @staticmethod
+    def attach(arn: str = POLICY_ARN) -> Safeguard | None:
+        return find_safeguard("IAM::Role", {"ManagedPolicyArns": []}, {"ManagedPolicyArns": [arn]})
+
+    @pytest.mark.parametrize(("statement", "reason"), [(DENY, DENIES), (ALLOW, "")])
+    def test_default_version_decides(self, requests: Stubs, statement: Any, reason: str) -> None:
+        calls, responses = requests
+        responses["GetPolicy"] = {"Policy": {"DefaultVersionId": "v3"}}
+        responses["GetPolicyVersion"] = {"PolicyVersion": {"Document": build_policy(statement)}}
+        assert get_reason(self.attach()) == reason
+        assert calls[-1] == ("GetPolicyVersion", {"PolicyArn": POLICY_ARN, "VersionId": "v3"})
+
+    @pytest.mark.parametrize("operation", ["GetPolicy", "GetPolicyVersion"])
+    @pytest.mark.parametrize("error", ["AccessDenied", ConnectionClosedError(endpoint_url="iam")])
+    def test_unreadable_policy_may_deny_access(self, requests: Stubs, operation: str, error: Any) -> None:
+        _, responses = requests
+        responses.update({"GetPolicy": {"Policy": {"DefaultVersionId": "v3"}}, operation: error})
+        assert self.attach() == Safeguard(
+            "it may deny access; iam:GetPolicy or iam:GetPolicyVersion failed",
+            SeverityLevel.MEDIUM,
+            "any denial in the policy no longer applies",
+        )
+
+    def test_aws_managed_policy_is_not_read(self, requests: Stubs) -> None:
+        assert (self.attach("arn:aws:iam::aws:policy/ReadOnlyAccess"), requests[0]) == (None, [])
+
+    @pytest.mark.parametrize(("statement", "reason"), [(DENY, DENIES), (ALLOW, "")])
+    def test_principal_added_to_a_denying_policy_is_kept(self, statement: Any, reason: str) -> None:
+        declared = {"PolicyDocument": build_policy(statement), "Roles": ["own"]}
+        safeguard = find_safeguard("IAM::ManagedPolicy", declared, declared | {"Roles": ["own", "intruder"]})
+        assert get_reason(safeguard) == reason
+
+    def test_other_value_of_a_denying_policy_is_removed(self) -> None:
+        declared = {"PolicyDocument": build_policy(DENY)}
+        live = declared | {"Description": "added"}
+        finder = SafeguardFinder(*scan(make_record("IAM::ManagedPolicy", declared), live))
+        assert finder.find(Difference(path=("Description",), live="added")) is None
+
+
+@pytest.mark.parametrize(("response", "is_kept"), [("NotFound", True), ({"Attributes": {"A": "b"}}, False)])
+def test_added_element_is_kept_while_a_declared_one_is_missing(
+    requests: Stubs, response: Any, is_kept: bool
+) -> None:
+    requests[1]["GetSubscriptionAttributes"] = response
+    declared = {"TopicArn": "it", "Protocol": "sqs", "Endpoint": "declared"}
+    sibling = make_record("SNS::Subscription", declared, logical_id="Sibling", physical_id="subscription")
+    finder = SafeguardFinder(*scan(make_record("SNS::Topic", {}), {}, [sibling]))
+    whole = Difference(path=("Subscription",))
+    added = Difference(path=("Subscription", "added"), live={"Endpoint": "added"}, parent=whole)
+    assert (get_reason(finder.find(added)) == REPLACES) is is_kept
+
+
+@pytest.mark.parametrize(
+    ("live", "written", "is_lost"),
+    [
+        ({"DB_PASSWORD": SECRET}, {}, True),
+        ({"DB_PASSWORD": SECRET}, {"Variables": {"COPY": SECRET}}, False),
+        ({"LOG_LEVEL": "debug"}, {}, False),
+    ],
+)
+def test_masked_value_is_lost_unless_it_is_written_back(
+    live: dict[str, str], written: Any, is_lost: bool
+) -> None:
+    declared = {"Environment": {"Variables": {"STAGE": "a"}}}
+    record = make_record("Lambda::Function", declared, declared)
+    result, _ = scan(record, {"Environment": {"Variables": {"STAGE": "a", **live}}})
+    (difference,) = result.differences
+    assert loses_masked_value(result, difference, written) is is_lost
