@@ -129,3 +129,15 @@ def test_failed_download_does_not_reveal_the_link(shop: ShopStack, live: Any) ->
     report = json.dumps(shop.scan())
     assert "EndpointConnectionError" in report
     assert "tasks.example" not in report
+
+
+def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopStack, live: Any) -> None:
+    def list_gaps() -> list[str]:
+        resources = shop.scan()["resources"]
+        return [gap["path"] for item in resources for gap in item.get("gaps", ()) if "Code" in gap["path"]]
+
+    declare(shop, ZipFile="a")
+    assert list_gaps() == []
+    declare(shop, ZipFile="b")
+    live.package, live.downloads = pack("b", cfnresponse="anything"), 0
+    assert [list_gaps(), list_gaps(), live.downloads] == [['Code."cfnresponse.py"']] * 2 + [1]

@@ -10,7 +10,6 @@ import pytest
 
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.resources.registry import has_recorded_id
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.inputs import Lookups, StackInputs
 from driftwarden.state.template.parser import parse_template
@@ -77,9 +76,7 @@ def test_ids_translate_to_the_recorded_form() -> None:
     for case in load_cases("identifiers"):
         record = create_resolver(case).resolve_resource("It")
         expected = case.get("readerId" if record.provisioned_by == "sdk" else "cloudControlId")
-        if expected and (
-            record.physical_id != expected or record.id_error or not has_recorded_id(case["type"])
-        ):
+        if expected and (record.physical_id != expected or record.id_error or not record.id_verified):
             wrong.append((case["type"], record.physical_id, expected, record.id_error))
     assert wrong == []
 

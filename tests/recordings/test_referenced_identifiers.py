@@ -28,7 +28,9 @@ class ConstantResolver:
         self.redactor = Redactor()
         self._resolution = resolution
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: object = None
+    ) -> Mapping[str, Resolution]:
         return dict.fromkeys(get_record_tokens(record), self._resolution)
 
 

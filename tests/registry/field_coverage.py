@@ -111,7 +111,10 @@ def list_readable_paths(spec: ResourceType) -> set[SchemaPath]:
     schema = get_schema(spec.name)
     assert schema is not None
     unreadable = [path for path, prop in spec.properties.items() if prop.unreadable_reason]
-    explained = {tuple(path.split(".")) for path in (*unreadable, *EXEMPT_FIELDS.get(spec.name, ()))}
+    explained = {
+        tuple(path.split("."))
+        for path in (*unreadable, *spec.deploy_inputs, *EXEMPT_FIELDS.get(spec.name, ()))
+    }
     return {path for path in list_returned_paths(schema) if not is_below(path, explained)}
 
 

@@ -177,6 +177,6 @@ def test_what_aws_creates_is_implicit_and_a_lookalike_is_not(
 def test_only_multi_az_clusters_create_their_instances(engine: str, *, expected: bool) -> None:
     parent = find_parent_type("AWS::RDS::DBCluster")
     assert parent
-    (is_implicit,) = (item.is_implicit for item in parent.children if item.is_implicit)
+    (is_implied,) = (item.is_implied for item in parent.children if item.is_implied)
     read: Any = SimpleNamespace(properties={"Engine": engine})
-    assert is_implicit({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected
+    assert is_implied({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected

@@ -48,6 +48,7 @@ class ConsoleOutput:
 
     def __init__(self, *, json: bool, redactor: Redactor) -> None:
         self._json = json
+        self._verbose = False
         self._redactor = redactor
         self._stderr = _create_console(sys.stderr)
         self._text_console = self._stderr if json else _create_console(sys.stdout)
@@ -83,11 +84,12 @@ class ConsoleOutput:
             with self._pause_progress():
                 if number:
                     self.print_line("")
-                self.print_lines(format_report(report, self._width))
+                self.print_lines(format_report(report, self._width, verbose=self._verbose))
 
     def _render_text(self, report: StackReport) -> bytes:
         return "".join(
-            f"{self._redactor.sanitize_text(line.text)}\n" for line in format_report(report)
+            f"{self._redactor.sanitize_text(line.text)}\n"
+            for line in format_report(report, verbose=self._verbose)
         ).encode()
 
     def write_document(self, chunks: Iterable[bytes], file: Path | None) -> None:
@@ -148,6 +150,7 @@ class ConsoleOutput:
 
     def enable_debug_logging(self) -> None:
         """Print this package's log records below the WARNING level."""
+        self._verbose = True
         handler = _DebugLineHandler(lambda text: self._print(self._text_console, StyledLine(text, "dim")))
         handler.addFilter(lambda record: record.levelno < logging.WARNING)
         logger = logging.getLogger("driftwarden")

@@ -9,14 +9,15 @@ from typing import Any
 import orjson
 
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import find_gaps
 from driftwarden.compare.explain import Decision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.model import ABSENT, Outcome, Path, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.formats.cdkd import serialize_change
-from driftwarden.resources.registry import find_service_reader
-from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
+from driftwarden.reports.records import dump_record
+from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.expansion import expand_record
 from driftwarden.scan.expected import ExpectedStateBuilder
@@ -51,8 +52,8 @@ def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterato
         why: Add `"why": [{"path", "decision", "accepted", "rule", "declared"?, "evidence"?}]`.
 
     Returns:
-        `{"id", "outcome", "changes", "appeared"?, "templateMismatches"?, "cause"?}` per line, in order. An
-        invalid line gives `{"id", "outcome": "error", "error"}` and does not stop processing.
+        `{"id", "outcome", "changes", "appeared"?, "templateMismatches"?, "cause"?, "gaps"?}` per line, in
+        order. An invalid line gives `{"id", "outcome": "error", "error"}` and does not stop processing.
     """
     return (_compare_line(line, why) for line in lines if line.strip())
 
@@ -94,7 +95,7 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         return {"outcome": "deleted", "changes": []}
     if not isinstance(live, Mapping):
         raise _InvalidCaseError("aws must be an object, or null for a deleted resource")
-    if record.resource_type in RUNTIME_STATE_TYPES and find_service_reader(record.resource_type) is None:
+    if record.resource_type == NESTED_STACK_TYPE:
         return {"outcome": "unsupported", "changes": []}
     state = _build_state(case, record)
     context = ComparisonContext(
@@ -105,12 +106,12 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
     )
     record, _ = expand_record(record, context, None)
     resolver = OfflineResolver()
-    baseline = resolve_baseline(record, state, resolver)
+    baseline = resolve_baseline(record, state, resolver, live=live)
     register_live_secrets(live, record, baseline)
     expected = ExpectedStateBuilder(
         live=live,
         context=context,
-        resolve=lambda variant: resolve_baseline(variant, state, resolver),
+        resolve=lambda variant: resolve_baseline(variant, state, resolver, live=live),
         strict=False,
     ).build(record, baseline)
     record, baseline = expected.record, expected.baseline
@@ -120,10 +121,14 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         for credential in collect_recorded_credentials(sibling):
             baseline.redactor.add(credential)
     verdict = _build_verdict(differences, baseline, record)
+    gaps = find_gaps(record, live, [item.path for item in differences]) + baseline.gaps
+    resource = ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN, gaps=gaps)
+    if gaps:
+        verdict["gaps"] = list(map(dump_record, baseline.redactor.redact_resource(resource).gaps))
     if decisions is not None:
         result = ResourceScanResult(
             record=record,
-            resource=ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN),
+            resource=resource,
             differences=tuple(differences),
             resolved_baseline=baseline,
             live=live,

@@ -76,7 +76,7 @@ connection_options = _combine_options(
     click.option("--profile", help="AWS profile."),
     click.option("--role-arn", envvar="CDKD_ROLE_ARN", help="IAM role to assume first."),
     click.option("--region", help="Deprecated; set AWS_REGION instead."),
-    click.option("--verbose", is_flag=True, help="Print debug lines."),
+    click.option("--verbose", is_flag=True, help="List each gap with its reason, and print debug lines."),
 )
 
 deployment_option = click.option(

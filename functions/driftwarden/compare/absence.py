@@ -26,6 +26,8 @@ def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, stat
         isinstance(state, SecretText) and prop.never_read_back and _may_be_omitted(prop)
     ):
         return True
+    if _is_uncovered(values, prop):
+        return True
     if not values.observed and (
         _may_be_omitted(prop) or _is_false_flag(prop, state) or _is_reset_value(prop, state)
     ):
@@ -33,6 +35,12 @@ def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, stat
     if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
         return _has_only_defaults(values, prop, state)
     return False
+
+
+@trace_rule("The read does not cover this property.", Verdict.NOT_CHECKED)
+def _is_uncovered(values: ValueComparator, prop: PropertyContext) -> bool:
+    # A captured value shows that AWS returns the field, even if the schema lacks it.
+    return prop.is_unread or (prop.is_unknown and not values.observed)
 
 
 @trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)

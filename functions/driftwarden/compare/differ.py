@@ -15,6 +15,7 @@ from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.explain import (
     Verdict,
     record_decision,
@@ -33,7 +34,6 @@ from driftwarden.compare.objects import (
 )
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
-from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.compare.values import (
     ValueComparator,
     is_empty,

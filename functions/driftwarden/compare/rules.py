@@ -9,14 +9,15 @@ from typing import Any, Final
 
 from driftwarden.compare import name_rules
 from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.resources.read_coverage import list_covered, list_write_only
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
+from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, list_unread_paths
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.expansion import DefinedChildren
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.tags import is_tag_property
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import Prop
 
 WILDCARD: Final = "*"
 _NO_DECLARATION: Final = Prop()
@@ -24,14 +25,19 @@ _NO_DECLARATION: Final = Prop()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TypeRules:
-    """The comparison rules of one resource type, indexed by schema path. See `Prop` for their meaning."""
+    """The comparison rules of one resource type, indexed by schema path. See `Prop` for their meaning.
+
+    `covered` is the result of `list_covered`, and `unread` that of `list_unread_paths`.
+    """
 
     name: str
     root: Shape
     kinds: Mapping[SchemaPath, ComparisonMode]
     declarations: Mapping[SchemaPath, Prop]
     never_read_back: frozenset[SchemaPath]
-    partly_compared: Mapping[SchemaPath, str]
+    deploy_inputs: frozenset[SchemaPath]
+    covered: frozenset[str] | None
+    unread: frozenset[SchemaPath]
     read_only: frozenset[SchemaPath]
     create_only: frozenset[SchemaPath]
     deprecated: frozenset[SchemaPath]
@@ -60,16 +66,6 @@ def _select_paths(
     return frozenset(path for path, prop in declarations.items() if predicate(prop))
 
 
-def _is_returned_by_service(
-    spec: ResourceType, declarations: Mapping[SchemaPath, Prop], path: SchemaPath
-) -> bool:
-    """Return whether the service API returns all or part of a property that the schema marks write-only."""
-    nested = (prop for declared_path, prop in declarations.items() if declared_path[: len(path)] == path)
-    return path in {(name,) for name in spec.readable_properties} or any(
-        not prop.unreadable_reason for prop in nested
-    )
-
-
 @cache
 def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     """Return the comparison rules of a resource type. They are empty for an unknown type.
@@ -83,12 +79,9 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     spec = get_declaration(type_name)
     declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()} if spec else {}
     substitutions = {path[0]: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
-    write_only = [
-        path
-        for path in schema.write_only
-        if not (by_service and spec and spec.has_reader and _is_returned_by_service(spec, declarations, path))
-    ]
-    unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | frozenset(write_only)
+    reader = spec if by_service and spec and spec.has_reader else None
+    inputs = frozenset(tuple(path.split(".")) for path in (spec.deploy_inputs if spec else ()))
+    unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | inputs
     defined = spec.defined_children if spec else {}
     return TypeRules(
         name=type_name,
@@ -96,10 +89,10 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         kinds={path: prop.kind for path, prop in declarations.items() if prop.kind},
         declarations=declarations,
         # Documents with substitutions are write-only in the schema, but the service returns them.
-        never_read_back=unreadable - {(name,) for name in substitutions},
-        partly_compared={
-            path: prop.unreadable_reason for path, prop in declarations.items() if prop.partly_compared
-        },
+        never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
+        deploy_inputs=inputs,
+        covered=list_covered(reader),
+        unread=frozenset(list_unread_paths(type_name) if reader else ()),
         read_only=frozenset(schema.read_only),
         create_only=frozenset(schema.create_only),
         deprecated=frozenset(schema.deprecated),
@@ -137,6 +130,7 @@ class PropertyContext:
         literal: True within documents that AWS stores verbatim, where 5 differs from "5".
         closed: True within documents to which AWS adds no keys.
         matcher: True within event patterns, filter policies and defined children, whose lists are unordered.
+        is_unknown: True within a field that neither the bundled schema nor the declaration has.
     """
 
     rules: TypeRules
@@ -147,6 +141,7 @@ class PropertyContext:
     literal: bool = False
     closed: bool = False
     matcher: bool = False
+    is_unknown: bool = False
     _children: dict[str, PropertyContext] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def get_child(self, name: str) -> PropertyContext:
@@ -161,10 +156,15 @@ class PropertyContext:
     def _build_child(self, name: str) -> PropertyContext:
         in_schema = name in self.shape.properties
         free_map = self.shape.is_map and not in_schema
+        pattern = (*self.pattern, WILDCARD if free_map else name)
+        has_fixed_fields = not self.pattern or (bool(self.shape.properties) and not self.closed)
+        is_declared = pattern in self.rules.declarations or pattern[0] in self.rules.defined_children
+        is_unknown = has_fixed_fields and not (in_schema or free_map or is_declared)
         child = replace(
             self,
             path=(*self.path, name),
-            pattern=(*self.pattern, WILDCARD if free_map else name),
+            pattern=pattern,
+            is_unknown=self.is_unknown or is_unknown,
             shape=self.shape.get_field(name),
             free=not in_schema or (self.free and self.literal),
         )
@@ -323,6 +323,12 @@ class PropertyContext:
     def read_only(self) -> bool:
         """Whether this property or an ancestor is read-only."""
         return self._is_within(self.rules.read_only)
+
+    @cached_property
+    def is_unread(self) -> bool:
+        """Whether the service reader lacks this property or an ancestor, even if AWS returns it."""
+        is_covered = self.rules.covered is None or self.rules.covered.issuperset(self.pattern[:1])
+        return not is_covered or self._is_within(self.rules.unread)
 
     @cached_property
     def never_read_back(self) -> bool:

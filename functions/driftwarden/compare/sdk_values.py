@@ -12,10 +12,10 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.undeclared import find_undeclared
-from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.registry import get_declaration, get_declared_properties

@@ -9,11 +9,11 @@ from typing import Any, Final
 from driftwarden.compare import name_rules
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Verdict, record_decision, trace_elements
 from driftwarden.compare.rules import WILDCARD, PropertyContext
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.compare.user_values import has_extra_security_groups, is_external, looks_user_configured
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN

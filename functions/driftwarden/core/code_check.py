@@ -11,9 +11,11 @@ class CodeCheck(ExtensibleModel):
         live_hash: The package that was last checked, or "".
         expected_hash: The asset, or the last package that matched the inline text, or "".
         files_digest: Digest of the files of that package, including those that CloudFormation adds.
+        skipped_files: The names of those added files, which the template does not show. None if not known.
     """
 
     declaration: str
     live_hash: str = ""
     expected_hash: str = ""
     files_digest: str = ""
+    skipped_files: list[str] | None = None

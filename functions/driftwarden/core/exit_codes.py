@@ -13,7 +13,7 @@ CLEAN: Final = 0
 DRIFTED: Final = 1
 """A resource drifted or was deleted. A crash exits with the same code."""
 INCOMPLETE: Final = 2
-"""No drift was found, but a supported resource could not be compared."""
+"""No drift was found, but there is a gap that the user can clear."""
 
 
 def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | None = None) -> int:
@@ -24,16 +24,31 @@ def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | N
         fail_on: If set, only findings of at least this severity count as drift, whatever their kind.
 
     Returns:
-        CLEAN, DRIFTED or INCOMPLETE. Unresolved tokens are permanent, so they never cause INCOMPLETE.
+        CLEAN, DRIFTED or INCOMPLETE (see `is_incomplete`).
     """
     incomplete = False
     for report in reports:
         policy = replace(report.policy, fail_on=fail_on or report.policy.fail_on)
         if any(counts_as_drift(finding, policy) for finding in report.findings):
             return DRIFTED
-        causes = set(map(get_not_compared_cause, report.resources))
-        incomplete = incomplete or bool(causes - {None, NotComparedCause.UNRESOLVED_TOKEN})
+        incomplete = incomplete or any(map(is_incomplete, report.resources))
     return INCOMPLETE if incomplete else CLEAN
+
+
+def is_incomplete(resource: ResourceResult) -> bool:
+    """Return whether a resource has a gap that the user can clear and has not acknowledged.
+
+    Only such a gap alerts or gives INCOMPLETE. A cause without fixable gaps concerns the whole resource.
+    """
+    if fixable := [gap for gap in resource.gaps if gap.fixable]:
+        return not all(gap.acknowledged_by for gap in fixable)
+    return get_not_compared_cause(resource) not in (None, NotComparedCause.UNRESOLVED_TOKEN)
+
+
+def is_fully_compared(resource: ResourceResult) -> bool:
+    """Return whether a resource was read and has no gap of any kind."""
+    is_read = resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED, Outcome.DELETED)
+    return is_read and not (resource.cause or resource.gaps)
 
 
 def combine_exit_codes(*statuses: int) -> int:

@@ -20,7 +20,7 @@ from driftwarden.predeploy.predictions import build_prediction
 from driftwarden.predeploy.report import Prediction, StackPrediction, Verdict
 from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
-from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.jobs import ProgressCallback
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
 from driftwarden.secrets import LiveResolver, Redactor, register_live_secrets, resolve_baseline
@@ -78,7 +78,7 @@ class _StackCheck:
             resource
             for resource in scan.report.resources
             if get_not_compared_cause(resource) or resource.outcome is Outcome.NOT_SUPPORTED
-            if resource.resource_type not in RUNTIME_STATE_TYPES
+            if resource.resource_type != NESTED_STACK_TYPE
         ]
         if scan.report.findings or self._unchecked:
             try:

@@ -24,8 +24,8 @@ from driftwarden.predeploy.values import (
     mark_undetermined,
     trace_expression,
 )
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.secrets.mask import get_nested_value
-from driftwarden.state.cloudformation.contents import NESTED_STACK_TYPE
 from driftwarden.state.template.parser import Template
 from driftwarden.state.template.resolver import limit_recursion
 from driftwarden.state.template.unknowns import PathCollector, collapse, has_secret

@@ -8,11 +8,13 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
 from driftwarden.compare.siblings.autoscaling import is_element_scaled
+from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.remediation.cloud_control import Patch, build_patch
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
@@ -44,6 +46,7 @@ def find_blockers(
             for name, children in get_type_rules(record.resource_type).defined_children.items()
             if name in desired.drifted
         },
+        **_find_unreadable(record, desired, live),
     }
     blockers = {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
     # Refusing one property changes the model that the others are sent in.
@@ -84,6 +87,34 @@ def _find_create_only(
         for pattern in sorted(get_type_rules(record.resource_type).create_only, reverse=True)
         if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
     }
+
+
+def _find_unreadable(
+    record: ResourceState, desired: DesiredProperties, live: Properties
+) -> dict[str, Blocker]:
+    """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
+    return {
+        name: (
+            RefusalKind.REFUSED,
+            f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}",
+        )
+        for gap in find_gaps(record, live)
+        for name in desired.drifted
+        if gap.reason == UNSUPPORTED_REASON and _may_replace(record, name, gap.path)
+    }
+
+
+def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
+    if path[0] == name or uses_cloud_control(record, name):
+        return True
+    spec = select_writer(record, name)
+    # A request that overwrites several properties may reset the new ones too.
+    written = (
+        {key.partition(".")[0] for key in get_written_properties(spec, write)}
+        for write in spec.writes
+        if isinstance(write, Write) and write.style in {"whole", "put"}
+    )
+    return any({name} < names and (len(path) == 1 or path[0] in names) for names in written)
 
 
 def _find_not_updatable(record: ResourceState, desired: DesiredProperties) -> dict[str, Blocker]:

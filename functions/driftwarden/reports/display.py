@@ -7,11 +7,19 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.findings import Finding, Kind, ResourceResult, Suppression, SuppressionKind
+from driftwarden.core.findings import (
+    Finding,
+    Gap,
+    GapCause,
+    Kind,
+    ResourceResult,
+    Suppression,
+    SuppressionKind,
+)
 from driftwarden.core.formatting.change_summary import format_change_summary, summarize_change
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, SeverityLevel, StackRef
+from driftwarden.core.model import ABSENT, NotComparedCause, SeverityLevel, StackRef
 
 SIDES: Final = ("expected", "live")
 IDENTIFIER_LABELS: Final = {
@@ -29,6 +37,7 @@ _SUPPRESSION_VERBS: Final = {
     SuppressionKind.OTHER_STACK: "declared",
     SuppressionKind.NOT_SELECTED: "ignored",
 }
+_MAX_NAMED_GAPS: Final = 3
 
 
 def sort_findings(findings: Iterable[Finding], *, suppressed: bool = False) -> list[Finding]:
@@ -128,6 +137,32 @@ def format_suppressed(finding: Finding) -> str:
 def format_resource(item: Finding | ResourceResult) -> str:
     """Format `Orders (AWS::SQS::Queue)`."""
     return escape_controls(item.logical_id + (f" ({item.resource_type})" if item.resource_type else ""))
+
+
+def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
+    """Return the gaps that need no action: permanent and acknowledged ones. Unknown values count as one."""
+    gaps = [gap for gap in resource.gaps if gap.acknowledged_by or not gap.fixable]
+    is_unknown = resource.cause is NotComparedCause.UNRESOLVED_TOKEN
+    return [*gaps, Gap(path=(), reason=resource.reason)] if is_unknown else gaps
+
+
+def format_gap(resource: ResourceResult, gap: Gap) -> str:
+    """Format `Db (AWS::RDS::DBInstance) MasterUserPassword: reason`."""
+    reason = "a NoEcho value" if gap.cause is GapCause.MASKED else gap.reason
+    note = f" (acknowledged by {gap.acknowledged_by})" if gap.acknowledged_by else ""
+    location = f"{format_resource(resource)} {escape_controls(format_path(gap.path))}".rstrip()
+    return f"{location}: {escape_controls(reason + note)}"
+
+
+def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
+    """Return one line that counts a stack's quiet gaps and names the first ones, or "" if it has none."""
+    names = [
+        f"{resource.logical_id}:{format_path(gap.path)}".removesuffix(":")
+        for resource in resources
+        for gap in list_quiet_gaps(resource)
+    ]
+    more = f" and {len(names) - _MAX_NAMED_GAPS:,} more" if len(names) > _MAX_NAMED_GAPS else ""
+    return escape_controls(f"not compared: {', '.join(names[:_MAX_NAMED_GAPS])}{more}") if names else ""
 
 
 def list_warnings(warnings: Iterable[str], resources: Iterable[ResourceResult]) -> list[str]:

@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from driftwarden.core.findings import Finding, GapCause, Kind, ResourceResult, StackReport
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import Finding, Gap, GapCause, Kind, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine, format_change_lines
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel
 from driftwarden.reports.display import (
+    format_gap,
     format_resource,
     format_rule_ids,
     format_suppressed,
+    list_quiet_gaps,
     sort_findings,
     summarize_children,
+    summarize_gaps,
 )
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 
 SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.CRITICAL: "critical",
@@ -27,7 +33,7 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
 }
 
 
-def format_report(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
+def format_report(report: StackReport, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
     """Yield the findings by severity, then the coverage gaps, then a summary line.
 
     A stack with nothing to report produces only the summary line.
@@ -35,24 +41,20 @@ def format_report(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
     Args:
         report: The redacted results.
         width: Terminal width in characters; 0 disables wrapping.
+        verbose: Whether to list each gap that needs no action with its reason, instead of one line for all.
     """
     lines = [
-        *_format_sections(report, width),
+        *_format_findings(report, report.findings, width),
+        *_format_suppressed(report),
+        *_format_gaps(report, verbose=verbose),
+        *_format_incomplete(report),
+        *_format_unsupported(report),
         *(StyledLine(f"  ! {escape_controls(warning)}", "warn") for warning in report.warnings),
     ]
     if lines:
         yield StyledLine(_format_stack(report), "title")
         yield from lines
     yield _format_summary(report)
-
-
-def _format_sections(report: StackReport, width: int) -> Iterator[StyledLine]:
-    yield from _format_findings(report, report.findings, width)
-    yield from _format_suppressed(report)
-    yield from format_masked(report)
-    yield from _format_unreturned(report)
-    yield from _format_incomplete(report)
-    yield from _format_unsupported(report)
 
 
 def _filter_by_outcome(report: StackReport, outcome: Outcome) -> list[ResourceResult]:
@@ -127,22 +129,16 @@ def format_masked(report: StackReport) -> Iterator[StyledLine]:
         yield StyledLine(f"    {format_resource(resource)}: {paths}", "dim")
 
 
-def _format_unreturned(report: StackReport) -> Iterator[StyledLine]:
-    resources = [r for r in report.resources if r.list_gaps(GapCause.UNRETURNED)]
-    if resources:
-        heading = f"  {_format_count(resources, 'resource')} with values that cannot be compared:"
-        yield StyledLine(heading, "warn")
-    for resource in resources:
-        for unreturned in resource.list_gaps(GapCause.UNRETURNED):
-            yield StyledLine(
-                f"    ! {format_resource(resource)} {escape_controls(format_path(unreturned.path))}: "
-                f"{escape_controls(unreturned.reason)}",
-                "warn",
-            )
+def _format_gaps(report: StackReport, *, verbose: bool) -> Iterator[StyledLine]:
+    if summary := summarize_gaps(report.resources):
+        yield StyledLine(f"  {summary}{'' if verbose else ' (--verbose gives the reasons)'}", "warn")
+    for resource in report.resources if verbose else ():
+        for gap in list_quiet_gaps(resource):
+            yield StyledLine(f"    ! {format_gap(resource, gap)}", "warn")
 
 
 def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
-    resources = [r for r in report.resources if r.cause is not None]
+    resources = list(filter(is_incomplete, report.resources))
     if not resources:
         return
     failed = [r for r in resources if _is_uncompared(r)]
@@ -159,34 +155,50 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
         cause = resource.cause.value if resource.cause else ""
         reason = f": {escape_controls(resource.reason)}" if resource.reason else ""
         yield StyledLine(f"    ! {format_resource(resource)} [{cause}]{reason}", "warn")
+        for gap in (gap for gap in resource.gaps if gap.fixable and not gap.acknowledged_by):
+            yield StyledLine("        to acknowledge this gap instead, add to the ignore file:", "dim")
+            yield from (StyledLine(f"          {line}", "dim") for line in _format_rule(resource, gap))
         if resource.potential_severity is not None:
             yield StyledLine(
                 f"        potential severity of undetected drift: {resource.potential_severity.value}", "dim"
             )
 
 
+def _format_rule(resource: ResourceResult, gap: Gap) -> Iterator[str]:
+    yield "[[ignore]]"
+    values = {
+        "logical_id": resource.logical_id,
+        "path": format_path(gap.path),
+        "reason": "<why it is acceptable>",
+    }
+    yield from (f"{key} = {json.dumps(value)}" for key, value in values.items())
+
+
 def _format_unsupported(report: StackReport) -> Iterator[StyledLine]:
     resources = _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
     if resources:
         yield StyledLine(
-            f"  {_format_count(resources, 'resource')} with drift unknown (unsupported resource type):", "dim"
+            f"  {_format_count(resources, 'resource')} with drift unknown (not supported):", "dim"
         )
     for resource in resources:
-        yield StyledLine(f"    ? {format_resource(resource)}", "dim")
+        reason = f": {escape_controls(resource.reason)}" if resource.reason else ""
+        yield StyledLine(f"    ? {format_resource(resource)}{reason}", "dim")
 
 
 def _is_uncompared(resource: ResourceResult) -> bool:
     if resource.cause is NotComparedCause.UNRESOLVED_TOKEN:
         return not resource.references_unresolved  # Then the unknown value is a part of its id.
-    return resource.cause not in {None, NotComparedCause.REFUSED}
+    return resource.cause not in {None, NotComparedCause.REFUSED} and not resource.list_gaps(
+        GapCause.UNLISTED
+    )
 
 
 def _is_partly_compared(resource: ResourceResult) -> bool:
-    return bool(
-        resource.list_gaps(GapCause.MASKED)
-        or resource.list_gaps(GapCause.UNRETURNED)
-        or (resource.cause and not _is_uncompared(resource))
-    )
+    return bool(resource.gaps or resource.cause) and not _is_uncompared(resource)
+
+
+def _is_nested(resource: ResourceResult) -> bool:
+    return resource.outcome is Outcome.SKIPPED and resource.resource_type == NESTED_STACK_TYPE
 
 
 def _format_summary(report: StackReport) -> StyledLine:
@@ -208,7 +220,7 @@ def _format_summary(report: StackReport) -> StyledLine:
         )
     suppressed = _format_count(report.findings, "suppressed finding")
     verdict = f"no drift apart from {suppressed}" if report.findings else "no drift detected"
-    if any(r.outcome is Outcome.CLEAN or _is_partly_compared(r) for r in report.resources):
+    if any(r.outcome is Outcome.CLEAN or _is_partly_compared(r) or _is_nested(r) for r in report.resources):
         complete = not any(
             _is_partly_compared(r) or r.cause or r.outcome is Outcome.NOT_SUPPORTED for r in report.resources
         )
@@ -248,7 +260,9 @@ def _format_coverage(report: StackReport) -> str:
         total = len(report.resources)
         text = f"0 of {total} resource{_get_plural_suffix(total)} checked"
     extra = [f"{len(unsupported)} unsupported"] if unsupported else []
-    extra += [f"{len(skipped)} skipped"] if skipped else []
+    nested = list(filter(_is_nested, skipped))
+    extra += [f"{len(skipped) - len(nested)} skipped"] if skipped != nested else []
+    extra += [f"{_format_count(nested, 'nested stack')} reported separately"] if nested else []
     if attempted or not extra:
         return ", ".join([text, *extra])
     return f"{text} ({', '.join(extra)})"

@@ -23,11 +23,7 @@ from driftwarden.resources.spec.responses import NotAddressableError
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 
-
-def _declare_inputs(*names: str) -> dict[str, Prop]:
-    """Declare the properties that only the handler receives."""
-    handler_input = Prop(unreadable_reason="an input of the custom resource's handler")
-    return dict.fromkeys(("ServiceTimeout", "ServiceToken", *names), handler_input)
+_HANDLER_INPUTS: Final = ("ServiceTimeout", "ServiceToken")
 
 
 def _build_log_group_request(read: ResourceRead) -> dict[str, str]:
@@ -46,10 +42,8 @@ LOG_RETENTION = ResourceType(
     service="logs",
     camel_case_api=True,
     calls=(replace(LOG_GROUP.calls[0], params=_build_log_group_request),),
-    properties={
-        **_declare_inputs("LogGroupName", "LogGroupRegion", "RemovalPolicy", "SdkRetry"),
-        "RetentionInDays": _RETENTION,
-    },
+    deploy_inputs=(*_HANDLER_INPUTS, "LogGroupName", "LogGroupRegion", "RemovalPolicy", "SdkRetry"),
+    properties={"RetentionInDays": _RETENTION},
     writes=_RETENTION.writes,
 )
 
@@ -95,7 +89,8 @@ DEFAULT_SECURITY_GROUP = ParentType(
     service="ec2",
     not_found_codes=SECURITY_GROUP.not_found_codes,
     calls=(_DESCRIBE_GROUP,),
-    properties={**_declare_inputs("Account"), "DefaultSecurityGroupId": Prop(response_path="GroupId")},
+    deploy_inputs=(*_HANDLER_INPUTS, "Account"),
+    properties={"DefaultSecurityGroupId": Prop(response_path="GroupId")},
     children=(
         _build_rule_collection("SecurityGroupIngress", "IpPermissions"),
         _build_rule_collection("SecurityGroupEgress", "IpPermissionsEgress"),

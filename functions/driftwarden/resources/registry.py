@@ -94,10 +94,9 @@ def find_parent_type(type_name: str) -> ParentType | None:
     return declaration if isinstance(declaration, ParentType) else None
 
 
-def has_recorded_id(type_name: str) -> bool:
-    """Return whether the translation of a type's CloudFormation id was checked against a real stack."""
-    service, _, name = type_name.rpartition("::")
-    return name in _load_recorded_ids().get(service, ())
+def list_recorded_id_forms(type_name: str) -> list[str]:
+    """Return the forms (see `classify_id`) of a type's id that were checked against a real stack."""
+    return _load_recorded_ids().get(type_name, [])
 
 
 @cache

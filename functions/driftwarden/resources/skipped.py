@@ -7,6 +7,9 @@ from typing import Final
 CDK_METADATA_TYPE: Final = "AWS::CDK::Metadata"
 """CDK's analytics pseudo-resource, which is excluded from all counts."""
 
+NESTED_STACK_TYPE: Final = "AWS::CloudFormation::Stack"
+"""The resource is not read. The stack that it creates is scanned like any other."""
+
 WATCHED_CUSTOM_TYPES: Final = frozenset({"Custom::LogRetention", "Custom::VpcRestrictDefaultSG"})
 """The custom resources that `custom_resources.py` declares."""
 
@@ -21,10 +24,3 @@ def is_skipped(resource_type: str) -> bool:
 def should_read(resource_type: str) -> bool:
     """Return whether a scan makes AWS calls for the type."""
     return resource_type != CDK_METADATA_TYPE and not is_skipped(resource_type)
-
-
-RUNTIME_STATE_TYPES: frozenset[str] = frozenset({"AWS::CloudFormation::Stack"})
-"""Types whose reads return runtime state, such as a nested stack's template and status.
-
-Types that only omit inputs (a REST API's `Body`) are not listed: the registry schema marks those write-only.
-"""

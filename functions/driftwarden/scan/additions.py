@@ -42,6 +42,7 @@ from driftwarden.core.model import (
     NotComparedCause,
     Outcome,
     Path,
+    ResourceState,
     Severity,
     SeverityLevel,
 )
@@ -135,7 +136,7 @@ class AdditionScan:
 
     def add_gaps(self, resource: ResourceResult) -> ResourceResult:
         """Return the parent's result with the collections that were not compared."""
-        unlisted = [Gap(path=(name,), cause=GapCause.UNLISTED) for name in self.failures]
+        unlisted = [Gap(path=(name,), cause=GapCause.UNLISTED, fixable=True) for name in self.failures]
         resource = replace(resource, gaps=(*resource.gaps, *self._skipped, *unlisted))
         if not self.failures:
             return resource
@@ -158,7 +159,9 @@ class AdditionScan:
 
     def _compare(self, collection: ChildCollection) -> Iterator[Addition]:
         listed = self.read.list_children(collection)
-        children = self._exclude_declared(collection, listed, self._context)
+        children = self._exclude_declared(
+            collection, self._exclude_implied(collection, listed), self._context
+        )
         children = self._exclude_declared(collection, children, DeclarationLookup(self._context))
         accepted = {
             item.path: item
@@ -218,6 +221,17 @@ class AdditionScan:
             )
         return replace(difference, expected=accepted, source=Source.ACCEPTANCE)
 
+    def _exclude_implied(self, collection: ChildCollection, children: list[Child]) -> list[Child]:
+        implied = [c for c in children if collection.is_implied and collection.is_implied(c, self.read)]
+        self._add_implied(collection, implied, self.read.record)
+        return [child for child in children if child not in implied]
+
+    def _add_implied(self, collection: ChildCollection, children: list[Child], owner: ResourceState) -> None:
+        reason = f"AWS creates it for {owner.logical_id}, whose template does not describe it"
+        self._skipped += (
+            Gap(path=path, reason=reason) for path, _ in self._assign_paths(collection, children)
+        )
+
     def _exclude_declared(
         self, collection: ChildCollection, children: list[Child], resources: SiblingLookup
     ) -> list[Child]:
@@ -238,6 +252,8 @@ class AdditionScan:
                 else:
                     self._owners[collection.name, collection.identify(child)] = owner, answer
                     remaining.append(child)
+            elif any(d.is_implied for d in collection.declared_by if d.resource_type == owner.resource_type):
+                self._add_implied(collection, [child], owner)
         return remaining
 
     def _check_candidates(self, collection: ChildCollection, children: Sequence[Child]) -> list[_Candidate]:

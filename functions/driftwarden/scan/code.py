@@ -15,6 +15,7 @@ from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import format_config_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, NO_SUCH_KEY_CODES, get_error_code
+from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Source
@@ -40,6 +41,11 @@ _PERMANENT_CODES: Final = (
     ACCESS_DENIED_CODES | NO_SUCH_KEY_CODES | {"NoSuchBucket", "NoSuchVersion", "InvalidObjectState"}
 )
 """The asset was removed or archived, or its bucket is not among the optional `asset_buckets`."""
+_LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
+_SKIPPED_REASON: Final = (
+    "CloudFormation adds a file of this name, so only a scanner notices later changes to it"
+)
+_MAX_SKIPPED: Final = 10
 _MAX_WORKERS: Final = 4
 _MAX_SECONDS: Final = 120
 """No download starts after this time. The next scan checks the remaining functions."""
@@ -91,7 +97,9 @@ def _update_check(
         partial(access.request, "lambda", "GetFunction", {"FunctionName": record.physical_id}, access.region)
     )
     live = result.code_hash or get_function()["Configuration"][CODE_HASH]
-    if live in (check.live_hash, check.expected_hash) or (check.expected_hash and "ZipFile" not in code):
+    is_outdated = check.files_digest and check.skipped_files is None and live == check.expected_hash
+    is_known = live in (check.live_hash, check.expected_hash) and not is_outdated
+    if is_known or (check.expected_hash and "ZipFile" not in code):
         return check.model_copy(update={"live_hash": live})
     if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE, record.no_echo_leaves):
         raise CodeUnavailableError("its declaration contains a reference or an unknown value")
@@ -109,13 +117,14 @@ def _update_check(
 
 def _check_inline(check: CodeCheck, text: str, function: Mapping[str, Any]) -> CodeCheck:
     """Compare files, because an archive contains timestamps and so has no predictable hash."""
-    live, files = function["Configuration"][CODE_HASH], None
+    live, match = function["Configuration"][CODE_HASH], None
     if function["Configuration"]["CodeSize"] <= MAX_INLINE_BYTES:
         if not (url := function.get("Code", {}).get("Location", "")).startswith("http"):
             raise CodeUnavailableError("Lambda returned no link to the package")
-        files = match_inline_code(download_package(url, live), text)
-    if files and check.files_digest in ("", files):
-        return check.model_copy(update={"live_hash": live, "expected_hash": live, "files_digest": files})
+        match = match_inline_code(download_package(url, live), text)
+    if match and check.files_digest in ("", match[0]):
+        update = {"expected_hash": live, "files_digest": match[0], "skipped_files": match[1][:_MAX_SKIPPED]}
+        check = check.model_copy(update=update)
     return check.model_copy(update={"live_hash": live})
 
 
@@ -134,14 +143,22 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
                 path=path, expected=expected, live=check.live_hash, source=Source.TEMPLATE, revertible=False
             )
         )
-    return replace(result, differences=tuple(differences), code_check=check)
+    skipped = [Gap(path=(*_CODE, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
+    return replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+
+
+def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+    """Lambda does not return the location of the code, so it is a gap until the code was checked."""
+    others = [gap for gap in result.resource.gaps if gap.fixable or gap.path[:1] != _CODE]
+    unchecked = sorted(result.record.properties["Code"].keys() - _LOCATION)
+    others += (Gap(path=(*_CODE, name), reason=WRITE_ONLY_REASON) for name in unchecked)
+    return replace(result, resource=replace(result.resource, gaps=(*others, *gaps)))
 
 
 def _add_gap(result: ResourceScanResult, error: Exception) -> ResourceScanResult:
     cause = _describe(error, result.record)
     reason = f"compared only with the snapshot of an earlier scan, if any, because {cause}"
-    gap = Gap(path=_CODE, reason=reason, fixable=_can_retry(error))
-    return replace(result, resource=replace(result.resource, gaps=(*result.resource.gaps, gap)))
+    return _replace_gaps(result, [Gap(path=_CODE, reason=reason, fixable=_can_retry(error))])
 
 
 def _can_retry(error: Exception) -> bool:

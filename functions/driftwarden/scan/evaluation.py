@@ -14,11 +14,12 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from driftwarden.core.difference import Difference
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
-from driftwarden.core.model import Outcome, Path
+from driftwarden.core.model import NotComparedCause, Outcome, Path
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.scan.identifiers import add_identifiers
@@ -46,8 +47,14 @@ class StackEvaluator:
     def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with rated differences, their findings and the resource's final outcome."""
         resource = result.resource
-        if not (result.differences or resource.cause):
+        if not (result.differences or resource.cause or is_incomplete(resource)):
             return result
+        if resource.cause is None and is_incomplete(resource):
+            reason = "; ".join(f"{format_path(g.path)}: {g.reason}" for g in resource.gaps if g.fixable)
+            resource = replace(
+                resource, outcome=Outcome.NOT_COMPARED, cause=NotComparedCause.REFUSED, reason=reason
+            )
+        resource = self._rules.acknowledge_gaps(result.record, resource)
         differences = tuple(self._decide(result, item) for item in _assign_printed_paths(result))
         findings = tuple(map(result.redact, differences))
         is_drifted = any(f.path and counts_as_drift(f, self._scanner.policy) for f in findings)

@@ -6,14 +6,15 @@ import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any
+from functools import partial
+from typing import Any, Final
 
 from driftwarden.aws.denials import (
     format_key_advice,
 )
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps
 from driftwarden.compare.explain import Decision
-from driftwarden.compare.unreturned import find_unreturned
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
@@ -36,6 +37,7 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expansion import expand_record
 from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference
@@ -59,6 +61,8 @@ from driftwarden.secrets.findings import mask_path
 from driftwarden.secrets.moved import mask_moved_secrets
 
 log = logging.getLogger(__name__)
+
+_UNMODELED: Final = "the installed botocore cannot read it; a newer boto3 and botocore may"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,7 +109,7 @@ class ResourceScanResult:
             self.resolved_baseline is not None
             and self.resource.cause is self.resolved_baseline.cause
             and all(difference.suppression for difference in self.differences)
-            and not self.resource.list_gaps(GapCause.UNRETURNED)
+            and all(gap.reason != NOT_RETURNED_REASON for gap in self.resource.gaps)
         )
 
     def redact(self, difference: Difference) -> Finding:
@@ -175,9 +179,9 @@ class ResourceScanner:
             expanded, gaps = self.expand(record)
             result = self._scan(expanded, prefetched)
             if gaps and result.live is not None:
-                result = replace(
-                    result, resource=replace(result.resource, gaps=(*result.resource.gaps, *gaps))
-                )
+                ordered = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
+                found = {gap.path: gap for gap in ordered}
+                result = replace(result, resource=replace(result.resource, gaps=tuple(found.values())))
             result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             summary = log_internal_error(
@@ -199,11 +203,13 @@ class ResourceScanner:
             return build_uncompared_result(
                 record, Outcome.NOT_COMPARED, reason, NotComparedCause.BASELINE_REFUSED
             )
-        resolved = resolve_baseline(record, self.state, self.resolver)
+        resolved = resolve_baseline(record, self.state, self.resolver, live={})
         if error := record.id_error:
             reason = f"the resource cannot be located: {error.reason}"
             cause = NotComparedCause.READ_FAILED if error.fixable else error.cause
             return build_uncompared_result(record, Outcome.NOT_COMPARED, reason, cause)
+        if record.resource_type == NESTED_STACK_TYPE:
+            return build_uncompared_result(record, Outcome.SKIPPED, "a nested stack has its own report")
         read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
         if prefetched is None:
             return self._read_and_compare(record, resolved, read_context)
@@ -272,11 +278,13 @@ class ResourceScanner:
     def _build_result(
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
+        resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
+        resolved = resolve(record) if resolved.is_provisional else resolved
         secret_values = register_live_secrets(live, record, resolved)
         expected = ExpectedStateBuilder(
             live=live,
             context=self.context,
-            resolve=lambda variant: resolve_baseline(variant, self.state, self.resolver),
+            resolve=resolve,
             strict=self.policy.strict,
         ).build(record, resolved)
         decisions: list[Decision] | None = [] if self.records_decisions else None
@@ -295,19 +303,24 @@ class ResourceScanner:
         differences += (
             build_accepted_difference(a, record) for a in expected.acceptances if not overlaps(a.path, paths)
         )
+        unread += find_gaps(expected.record, live, [item.path for item in differences])
+        unread += (
+            Gap(path=path, reason=_UNMODELED) for path in sorted(read_context.unmodeled_paths, key=str)
+        )
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
-        cause, reason = _explain_incomplete(resolved, live, read_context)
+        withheld = _find_withheld(live, read_context)
+        cause = NotComparedCause.REFUSED if withheld else resolved.cause
         masked = (Gap(path=path, cause=GapCause.MASKED) for path in resolved.masked)
         resource = ResourceResult(
             logical_id=record.logical_id,
             resource_type=record.resource_type,
             outcome=Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED,
             cause=cause,
-            reason=reason,
+            reason="; ".join(filter(None, (resolved.reason, *(gap.reason for gap in withheld)))),
             references_unresolved=resolved.cause is not None,
             unknown_paths=resolved.list_unknown_paths(),
-            gaps=(*masked, *unread, *find_unreturned(expected.record, live)),
+            gaps=(*masked, *resolved.gaps, *withheld, *unread),
         )
         return ResourceScanResult(
             record=expected.record,
@@ -322,24 +335,18 @@ class ResourceScanner:
         )
 
 
-def _explain_incomplete(
-    resolved: ResolvedBaseline, live: Properties, context: ReadContext
-) -> tuple[NotComparedCause | None, str]:
-    """Return the cause and all reasons of an incomplete comparison. A denial wins because it is fixable."""
-    cause, reasons = resolved.cause, [resolved.reason]
-    if context.unmodeled_paths:
-        cause = cause if cause is NotComparedCause.REFUSED else NotComparedCause.READ_FAILED
-        names = ", ".join(sorted(map(format_path, context.unmodeled_paths)))
-        reasons.append(f"the installed botocore cannot read {names}; upgrade boto3 and botocore")
-    withheld = [
-        path for path in _find_unknown_paths(live, ()) if not is_within(path, context.unmodeled_paths)
+def _find_withheld(live: Properties, context: ReadContext) -> list[Gap]:
+    """Return a gap for each value that AWS hides from a caller who cannot decrypt it."""
+    return [
+        Gap(
+            path=path,
+            reason=f"AWS withheld {format_path(path)}: grant kms:Decrypt on the key that encrypts it; "
+            + format_key_advice(live.get("KmsKeyArn", "")),
+            fixable=True,
+        )
+        for path in _find_unknown_paths(live, ())
+        if not is_within(path, context.unmodeled_paths)
     ]
-    if withheld:
-        cause = NotComparedCause.REFUSED
-        names = ", ".join(map(format_path, withheld))
-        reasons.append(f"AWS withheld {names}: grant kms:Decrypt on the key that encrypts it")
-        reasons.append(format_key_advice(live.get("KmsKeyArn", "")))
-    return cause, "; ".join(filter(None, reasons))
 
 
 def _find_unknown_paths(value: Any, path: Path) -> Iterator[Path]:

@@ -11,19 +11,25 @@ from dataclasses import dataclass, replace
 from datetime import date
 from fnmatch import fnmatchcase
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Suppression
+from driftwarden.core.findings import Gap, ResourceResult, Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
 from driftwarden.core.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.core.ignored_values import keep_ignored
-from driftwarden.core.model import Path, Severity, SeverityLevel, StackState
+from driftwarden.core.model import NotComparedCause, Path, ResourceState, Severity, SeverityLevel, StackState
 from driftwarden.core.value_patterns import iter_matches, iter_scalars
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.rule_checks import find_rule_problem
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
+
+_READ_CAUSES: Final = (
+    NotComparedCause.READ_FAILED,
+    NotComparedCause.REFUSED,
+    NotComparedCause.BASELINE_REFUSED,
+)
 
 
 @dataclass(frozen=True)
@@ -83,6 +89,7 @@ class RuleMatcher:
 
     def __init__(self, rules: Sequence[FileRule], state: StackState, today: date, usage: RuleUsage) -> None:
         self.warnings: dict[str, None] = {}
+        self._problems: dict[FileRule, str] = {}
         self._today = today
         self._usage = usage
         rules = [rule for rule in rules if fnmatchcase(state.ref.name, rule.stack)]
@@ -90,7 +97,8 @@ class RuleMatcher:
         self._overrides = [rule for rule in rules if isinstance(rule, SeverityRule)]
         for rule in rules:
             if problem := find_rule_problem(rule, state.records.values()):
-                self.warnings[f"{rule} has no effect: {problem}"] = None
+                self._problems[rule] = f"{rule} has no effect: {problem}"
+                self.warnings[self._problems[rule]] = None
             elif isinstance(rule, IgnoreRule):
                 usage.record(rule, matched=False)
 
@@ -104,6 +112,23 @@ class RuleMatcher:
         ignored = self._suppress(candidate, severity.highest_level)
         suppression = difference.suppression or ignored
         return replace(difference, severity=built_in if suppression else severity, suppression=suppression)
+
+    def acknowledge_gaps(self, record: ResourceState, resource: ResourceResult) -> ResourceResult:
+        """Mark the fixable gaps at which a rule ignores every value. The path `*` covers a failed read."""
+        gaps = [self._acknowledge(record, gap) if gap.fixable else gap for gap in resource.gaps]
+        if resource.cause in _READ_CAUSES and not any(gap.fixable for gap in gaps):
+            whole = self._acknowledge(record, Gap(path=(), reason=resource.reason, fixable=True))
+            gaps += [whole] if whole.acknowledged_by else []
+        return replace(resource, gaps=tuple(gaps))
+
+    def _acknowledge(self, record: ResourceState, gap: Gap) -> Gap:
+        for rule in self._ignore:
+            # Of all patterns, only `*` matches an empty name.
+            is_covered = matches_path(rule.path, gap.path or ("",)) and rule.matches_resource(record)
+            if is_covered and not rule.is_limited and self._use(rule):
+                self.warnings.pop(self._problems.get(rule, ""), None)
+                return replace(gap, acknowledged_by=rule.suppression.by)
+        return gap
 
     def list_protected_paths(self, result: ResourceScanResult) -> tuple[Path, ...]:
         """Return the parts of a resource's differences that ignore rules match. A revert keeps them."""

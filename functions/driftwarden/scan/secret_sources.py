@@ -12,10 +12,12 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.errors import StateError
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.model import ResourceState, StackRef, StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.jobs import scan_resources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import LiveResolver
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.references import may_contain_secrets
@@ -67,6 +69,15 @@ def read_relatives(scanner: ResourceScanner) -> None:
         log.warning("Not all stacks related to %s were searched for secrets: %s", ref.name, error)
 
 
+def register_unneeded_secrets(
+    resolver: LiveResolver, scanners: Sequence[ResourceScanner], found: Sequence[Sequence[ResourceScanResult]]
+) -> None:
+    """Try to fetch the secrets that no comparison needs, if a result could contain a copy of one."""
+    if any(map(_has_free_text, found)):
+        for scanner in scanners:
+            resolver.register_stack_secrets(scanner.state)
+
+
 def _list_unselected(scanner: ResourceScanner, only: ResourceSelector) -> list[ResourceState]:
     return [record for name, record in scanner.state.records.items() if not only.includes(name)]
 
@@ -84,7 +95,7 @@ def _has_secrets(record: ResourceState) -> bool:
 
 def _has_free_text(results: Sequence[ResourceScanResult]) -> bool:
     return any(
-        result.resource.cause
+        is_incomplete(result.resource)
         or any(_has_long_text((d.path[1:], d.expected, d.live)) for d in result.differences)
         for result in results
     )

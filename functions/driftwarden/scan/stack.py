@@ -20,7 +20,11 @@ from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, build_uncompared_result
-from driftwarden.scan.secret_sources import read_other_sources, read_recorded_sources
+from driftwarden.scan.secret_sources import (
+    read_other_sources,
+    read_recorded_sources,
+    register_unneeded_secrets,
+)
 from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
@@ -140,7 +144,7 @@ def scan_with_details(
         ConfigurationError: The credentials do not work.
     """
     settings = settings or ScanSettings()
-    resolver = LiveResolver(clients, redactor)
+    resolver = LiveResolver(clients, redactor, for_writes=True)
     scanners = _create_scanners(states, clients, resolver, settings)
     found = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
     return _finish_scan(scanners, found, resolver, settings)
@@ -171,9 +175,11 @@ def _finish_scan(
 ) -> list[StackScanDetails]:
     """Compare with the snapshots, collect the remaining secrets, and only then create the findings."""
     for scanner in scanners:
-        resolver.register_stack_secrets(scanner.state)
+        resolver.register_stack_secrets(scanner.state, only_needed=True)
+    register_unneeded_secrets(resolver, scanners, found)
     found = [_compare_with_snapshot(*pair, settings) for pair in zip(scanners, found, strict=True)]
     found = [verify_code(*pair, {}) for pair in zip(scanners, found, strict=True)]
+    register_unneeded_secrets(resolver, scanners, found)
     for scanner, results in zip(scanners, found, strict=True):
         read_other_sources(scanner, settings.only, results)
     usage = settings.rule_use or RuleUsage()

@@ -50,6 +50,7 @@ _BARE: Final = (
     r"|\\(?![\"'n\\])){1,4096}))"
 )
 _VALUE: Final = re.compile(rf"(?:{_QUOTED}|{_BARE})", re.DOTALL)
+_LIST_ELEMENT: Final = re.compile(rf"[\[,]\s{{0,16}}{_QUOTED}", re.DOTALL)
 _ASSIGNMENT: Final = re.compile(
     rf"{_NAME}(?:\\{{0,7}}[\"']\s{{0,4}}(?:=>|:)|\s{{0,4}}(?::=|=>|==?))(?P<space>\s{{0,4}})"
 )
@@ -188,13 +189,20 @@ def _find_labelled_credentials(text: str) -> Iterator[Span]:
 def _find_assigned_values(text: str, name_pattern: re.Pattern[str]) -> Iterator[Span]:
     """Yield the spans of literals that follow credential names, excluding their quotes."""
     for name in name_pattern.finditer(text):
-        value = _VALUE.match(text, name.end()) if is_assigned_secret(name["name"]) else None
-        if value is None:
-            continue
-        part = "bare" if value["quoted"] is None else "quoted"
-        computed = part == "bare" and name["space"] and _CODE_EXPRESSION.match(value[part])
-        if is_literal_value(value[part]) and not computed:
-            yield value.span(part)
+        for value in _match_values(text, name.end()) if is_assigned_secret(name["name"]) else ():
+            part = "bare" if value["quoted"] is None else "quoted"
+            computed = part == "bare" and name["space"] and _CODE_EXPRESSION.match(value[part])
+            if is_literal_value(value[part]) and not computed:
+                yield value.span(part)
+
+
+def _match_values(text: str, start: int) -> list[re.Match[str]]:
+    """Match the value at `start`, or each element if it is a list of quoted strings."""
+    elements, position = [], start
+    while element := _LIST_ELEMENT.match(text, position):
+        elements.append(element)
+        position = element.end()
+    return elements or list(filter(None, [_VALUE.match(text, start)]))
 
 
 def is_literal_value(text: str) -> bool:

@@ -20,7 +20,7 @@ from driftwarden.secrets.references import (
     get_reference_region,
     parse_reference,
 )
-from driftwarden.secrets.resolve import get_record_tokens
+from driftwarden.secrets.resolve import get_needed_tokens, get_record_tokens
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -34,9 +34,9 @@ class SecretRead:
 
 
 def get_required_reads(state: StackState) -> tuple[SecretRead, ...]:
-    """Return the secrets and parameters behind a stack's resolvable references, sorted and deduplicated."""
+    """Return the secrets and parameters that a scan of a stack needs, sorted and deduplicated."""
     reads = set()
-    for reference in _collect_references(state.records.values()):
+    for reference in _parse(t for record in state.records.values() for t in get_needed_tokens(record, {})):
         region = get_reference_region(reference, state)
         if isinstance(region, str):
             reads.add(
@@ -57,13 +57,12 @@ def get_secret_actions(record: ResourceState) -> frozenset[str]:
     for values encrypted with a customer managed key.
     """
     return frozenset(
-        action for reference in _collect_references([record]) for action in _get_actions(reference)
+        action for reference in _parse(get_record_tokens(record)) for action in _get_actions(reference)
     )
 
 
-def _collect_references(records: Iterable[ResourceState]) -> list[DynamicReference]:
-    tokens = {token for record in records for token in get_record_tokens(record)}
-    return [reference for reference in map(parse_reference, sorted(tokens)) if reference.resolvable]
+def _parse(tokens: Iterable[str]) -> list[DynamicReference]:
+    return [reference for reference in map(parse_reference, tokens) if reference.resolvable]
 
 
 def _get_actions(reference: DynamicReference) -> tuple[str, ...]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -12,8 +13,9 @@ from functools import cache, partial
 from typing import Any, Final, Protocol, TypeAlias
 
 from driftwarden.aws.clients import Clients
+from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Properties, ResourceState, StackRef, StackState
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.fetch import (
     FetchedValue,
@@ -23,6 +25,7 @@ from driftwarden.secrets.fetch import (
     group_into_batches,
     list_earlier_versions,
 )
+from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import (
     SECRETS_MANAGER,
@@ -65,8 +68,10 @@ class ReferenceResolver(Protocol):
         """The redactor that contains every secret resolved so far."""
         ...
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
-        """Return a resolution for each of the resource's tokens. Failures are returned, not raised."""
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: Properties | None = None
+    ) -> Mapping[str, Resolution]:
+        """Resolve at least the tokens of `get_needed_tokens`. Failures are returned, not raised."""
         ...
 
 
@@ -76,25 +81,32 @@ class OfflineResolver:
     def __init__(self, redactor: Redactor | None = None) -> None:
         self.redactor = redactor or Redactor()
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
-        """Return every token as unresolved."""
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: Properties | None = None
+    ) -> Mapping[str, Resolution]:
+        """Return every needed token as unresolved."""
         return {
             token: UnresolvedReference(
                 cause=NotComparedCause.UNRESOLVED_TOKEN,
                 reason=f"{escape_controls(token)} is not resolved offline",
             )
-            for token in get_record_tokens(record)
+            for token in get_needed_tokens(record, live)
         }
 
 
 class LiveResolver:
     """Resolves references through Secrets Manager and Parameter Store. Thread-safe.
 
-    The first lookup for a stack prefetches all of its secrets in batches. Each secret is fetched once, and a
-    caller waits only for those that its resource needs.
+    The first lookup for a stack prefetches the secrets that it needs in batches. Each secret is fetched once,
+    and a caller waits only for those that its resource needs.
+
+    With `for_writes`, it also tries the secrets at write-only paths, which an update may have to send again.
     """
 
-    def __init__(self, clients: Clients, redactor: Redactor | None = None) -> None:
+    def __init__(
+        self, clients: Clients, redactor: Redactor | None = None, *, for_writes: bool = False
+    ) -> None:
+        self._for_writes = for_writes
         self.redactor = redactor or Redactor()
         self._clients = clients
         self._lock = threading.Lock()
@@ -104,16 +116,17 @@ class LiveResolver:
         self._list_versions = cache(partial(list_earlier_versions, clients))
         self._fetch_version = cache(lambda source: fetch_secrets(clients, (source,))[source])
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
-        """Fetch the resource's referenced values and return a resolution for each token."""
-        references = [parse_reference(token) for token in get_record_tokens(record)]
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: Properties | None = None
+    ) -> Mapping[str, Resolution]:
+        """Fetch the resource's referenced values and return a resolution for each needed token."""
+        needed = get_needed_tokens(record, live)
+        references = list(map(parse_reference, get_record_tokens(record) if self._for_writes else needed))
         if not references:
             return {}
         self._start_fetches(references, state)
-        return {
-            reference.text: self._await_resolution(reference, state, record.resolved_at)
-            for reference in references
-        }
+        found = {item.text: self._await_resolution(item, state, record.resolved_at) for item in references}
+        return {t: value for t, value in found.items() if t in needed or isinstance(value, ResolvedReference)}
 
     def find_earlier_versions(
         self, record: ResourceState, state: StackState, values: Sequence[str]
@@ -142,15 +155,16 @@ class LiveResolver:
                 if isinstance(value := _select_value(reference, fetched), ResolvedReference):
                     yield value
 
-    def register_stack_secrets(self, state: StackState) -> None:
+    def register_stack_secrets(self, state: StackState, *, only_needed: bool = False) -> None:
         """Register all of a stack's secrets with the redactor, even for resources that were not compared.
 
         Call this before redacting a report: a read error can contain a name derived from a secret.
+        `only_needed` omits the secrets that no comparison needs. It is safe if no live text is reported.
         """
         for record in state.records.values():
             for credential in collect_recorded_credentials(record):
                 self.redactor.add(credential)
-        references = list(_iter_stack_references(state))
+        references = list(_iter_stack_references(state, only_needed=only_needed))
         self._start_fetches(references, state)
         self.redactor.add_references(reference.text for reference in references)
         for reference in references:
@@ -171,7 +185,7 @@ class LiveResolver:
         with self._lock:
             if state.ref not in self._prefetched_stacks:
                 self._prefetched_stacks.add(state.ref)
-                references = [*references, *_iter_stack_references(state)]
+                references = [*references, *_iter_stack_references(state, only_needed=True)]
             sources = (_locate_source(reference, state) for reference in references)
             new_sources = {
                 source for source in sources if isinstance(source, SecretSource)
@@ -213,9 +227,21 @@ def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
     return tuple(dict.fromkeys(token for properties in property_maps for token in iter_tokens(properties)))
 
 
-def _iter_stack_references(state: StackState) -> Iterator[DynamicReference]:
-    tokens = {token for record in state.records.values() for token in get_record_tokens(record)}
-    return map(parse_reference, tokens)
+def get_needed_tokens(record: ResourceState, live: Properties | None) -> tuple[str, ...]:
+    """Return the references that a comparison with `live` needs: {} before the read, None for all."""
+    tokens = get_record_tokens(record)
+    paths = list_unneeded_paths(record, live) if tokens and live is not None else ()
+    unneeded = Counter(t for path in paths for t in iter_tokens(get_nested_value(record.properties, path)))
+    elsewhere = Counter(iter_tokens(record.properties)) - unneeded if unneeded else Counter()
+    return tuple(token for token in tokens if token in elsewhere or token not in unneeded)
+
+
+def _iter_stack_references(state: StackState, *, only_needed: bool) -> Iterator[DynamicReference]:
+    live: Properties | None = {} if only_needed else None
+    return map(
+        parse_reference,
+        {token for record in state.records.values() for token in get_needed_tokens(record, live)},
+    )
 
 
 def _locate_source(reference: DynamicReference, state: StackState) -> SecretSource | UnresolvedReference:

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     NotComparedCause,
     Path,
+    Properties,
     ResourceState,
     SecretText,
     StackState,
+    UnknownValue,
 )
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
@@ -38,7 +42,13 @@ from driftwarden.secrets.mask import (
     parse_json_document,
 )
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
-from driftwarden.secrets.resolve import ReferenceResolver, Resolution, UnresolvedReference
+from driftwarden.secrets.resolve import (
+    ReferenceResolver,
+    Resolution,
+    ResolvedReference,
+    UnresolvedReference,
+    get_record_tokens,
+)
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.substitutions import SubstitutedProperties, substitute_documents
 
@@ -51,6 +61,7 @@ def resolve_baseline(
     resolver: ReferenceResolver,
     *,
     overrides: Mapping[str, Resolution] | None = None,
+    live: Properties | None = None,
 ) -> ResolvedBaseline:
     """Resolve the dynamic references and substitutions in a resource's baseline.
 
@@ -59,6 +70,7 @@ def resolve_baseline(
         state: The stack's state, which determines each reference's region.
         resolver: Fetches referenced values. The resource's secrets are added to its redactor.
         overrides: Values to use instead, by reference.
+        live: If given, a write-only value is resolved only if these properties have it. {} before the read.
 
     Returns:
         The baseline, containing plaintext secrets. An unresolvable reference does not raise: its value
@@ -75,9 +87,12 @@ def resolve_baseline(
             display_values=baseline.values,
             redactor=redactor,
         )
-    resolutions = {**resolver.resolve_all(record, state), **(overrides or {})}
-    redactor.add_references(resolutions)
+    resolutions = {**resolver.resolve_all(record, state, live), **(overrides or {})}
+    tokens = get_record_tokens(record)
+    redactor.add_references(tokens)
+    unneeded = list_unneeded_paths(record, live) if record.unknown_values and live is not None else []
     property_resolver = _PropertyResolver(record, resolutions, baseline)
+    property_resolver.add_unknown_values(v for v in record.unknown_values if not is_within(v.path, unneeded))
     node = property_resolver.resolve(baseline.values, ())
     template, mask, display_values = node, node.mask, node.display_value
     if record.observed is not None:
@@ -93,6 +108,8 @@ def resolve_baseline(
         template_values=_extract_known_values(template.value) if isinstance(template.value, Mapping) else {},
         cause=_select_cause(property_resolver.problems),
         reason=_format_reason(property_resolver.problems),
+        gaps=tuple(property_resolver.gaps.values()),
+        is_provisional=bool(unneeded) or any(token not in resolutions for token in tokens),
         masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
         display_values=display_values,
         mask=mask,
@@ -156,7 +173,8 @@ class _PropertyResolver:
     def __init__(
         self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
     ) -> None:
-        self.problems: dict[UnresolvedReference, None] = dict.fromkeys(_list_unknown_values(record))
+        self.problems: dict[UnresolvedReference, None] = {}
+        self.gaps: dict[Path, Gap] = {}
         self.originals: dict[str, str] = {}
         self.keys: dict[str, str] = {}
         self.unwritable: dict[str, str] = {}
@@ -170,6 +188,20 @@ class _PropertyResolver:
     @property
     def reference_texts(self) -> frozenset[str]:
         return frozenset(self._reference_texts)
+
+    def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
+        """Record the template's unknown values. A create-only one cannot drift, so it sets no cause."""
+        for value in values:
+            if (schema := get_schema(self._type)) and is_within(value.path, schema.create_only):
+                self.gaps[value.path] = Gap(path=value.path, reason=f"its value is unknown: {value.reason}")
+            else:
+                reason = f"{format_path(value.path)}: {value.reason}"
+                self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
+
+    def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
+        self.problems[problem] = None
+        if problem.cause is NotComparedCause.REFUSED:
+            self.gaps[path] = Gap(path=path, reason=problem.reason, fixable=True)
 
     def resolve(self, raw: Any, path: Path) -> _ResolvedNode:
         if (
@@ -203,7 +235,7 @@ class _PropertyResolver:
         return self._resolve_tokens(raw, path) if token else _ResolvedNode(raw, raw)
 
     def _resolve_tokens(self, raw: str, path: Path) -> _ResolvedNode:
-        text, secret = self._replace_tokens(raw)
+        text, secret = self._replace_tokens(raw, path)
         if text is None:
             return self._mark_unknown(raw, path)
         if not secret:
@@ -270,7 +302,7 @@ class _PropertyResolver:
             return None
         if "{{resolve:" not in key or not REFERENCE_PATTERN.search(key):
             return key
-        name, secret = self._replace_tokens(key)
+        name, secret = self._replace_tokens(key, path)
         if name is not None and secret:
             self.keys[name] = key
         return name
@@ -282,29 +314,17 @@ class _PropertyResolver:
             values, display_values, build_list_mask([(node.display_value, node.mask) for node in nodes])
         )
 
-    def _replace_tokens(self, raw: str) -> tuple[str | None, bool]:
-        """Return the resolved text (None if any token fails) and whether it contains a secret."""
-        resolutions = [self._resolutions[token] for token in REFERENCE_PATTERN.findall(raw)]
-        unresolved = [resolution for resolution in resolutions if isinstance(resolution, UnresolvedReference)]
-        if unresolved:
-            self.problems.update(dict.fromkeys(unresolved))
+    def _replace_tokens(self, raw: str, path: Path) -> tuple[str | None, bool]:
+        """Return the resolved text (None if any token has no value) and whether it contains a secret."""
+        resolutions = [self._resolutions.get(token) for token in REFERENCE_PATTERN.findall(raw)]
+        for resolution in resolutions:
+            if isinstance(resolution, UnresolvedReference):
+                self._add_problem(resolution, path)
+        values = [resolution for resolution in resolutions if isinstance(resolution, ResolvedReference)]
+        if len(values) < len(resolutions):
             return None, True
-        parts = iter(resolutions)
-        resolved = REFERENCE_PATTERN.sub(lambda _: _get_text(next(parts)), raw)
-        return resolved, any(
-            not isinstance(resolution, UnresolvedReference) and resolution.secret
-            for resolution in resolutions
-        )
-
-
-def _list_unknown_values(record: ResourceState) -> list[UnresolvedReference]:
-    """Describe the unknown values that leave a gap. Create-only values cannot drift."""
-    schema = get_schema(record.resource_type) if record.unknown_values else None
-    return [
-        UnresolvedReference(cause=value.cause, reason=f"{format_path(value.path)}: {value.reason}")
-        for value in record.unknown_values
-        if not (schema and is_within(value.path, schema.create_only))
-    ]
+        parts = iter(values)
+        return REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw), any(value.secret for value in values)
 
 
 def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
@@ -314,10 +334,6 @@ def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
         yield path
         for alias in get_aliases(record.resource_type, str(path[0])):
             yield (alias, *path[1:])
-
-
-def _get_text(resolution: Resolution) -> str:
-    return "" if isinstance(resolution, UnresolvedReference) else resolution.text
 
 
 def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCause | None:

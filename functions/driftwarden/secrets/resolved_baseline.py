@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from driftwarden.core.findings import Gap
 from driftwarden.core.model import UNKNOWN, NotComparedCause, Path, Properties
 from driftwarden.secrets.mask import SecretMask
 from driftwarden.secrets.redact import Redactor
@@ -22,6 +23,8 @@ class ResolvedBaseline:
         template_values: Template properties in plaintext, without unknown values. Used to build requests.
         cause: Why some values cannot be compared, if any.
         reason: User-facing explanation of `cause`.
+        gaps: The paths behind `cause` that the user can clear, and the unknown values that cannot drift.
+        is_provisional: Whether a value was left unresolved because AWS is not expected to return it.
         masked: The NoEcho paths that exist in the resource.
         display_values: The baseline with references or masks in place of secrets.
         mask: The paths that contain secrets.
@@ -34,6 +37,8 @@ class ResolvedBaseline:
     template_values: Properties = field(default_factory=dict, repr=False)
     cause: NotComparedCause | None = None
     reason: str = ""
+    gaps: tuple[Gap, ...] = ()
+    is_provisional: bool = False
     masked: tuple[Path, ...] = ()
     display_values: Properties = field(default_factory=dict, repr=False)
     mask: SecretMask | None = field(default=None, repr=False)

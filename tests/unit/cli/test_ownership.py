@@ -466,7 +466,7 @@ def test_policy_with_an_unknown_target_is_not_removed(
     FakeCloudFormation(monkeypatch).deploy_state("Both", {"Parent": row, "Policy": policy})
     (report,) = run("drift", "Both", "--source", "cloudformation", "--strict", "--json").reports
     assert "ownership could not be checked for Parent" in str(report["warnings"])
-    assert "Lookup.Name is unknown" in run("drift", "Both", "--source", "cloudformation").output
+    assert "Lookup.Name is unknown" in str(report["warnings"])
     put_state("Shop", {"Parent": row})
     assert run(*REVERT, "--strict").status == 2
     assert get() == build_policy()

@@ -20,7 +20,7 @@ SECRET = "tr0ub4dor-and-3"
 log = logging.getLogger("driftwarden.test")
 
 
-def raise_with_secret(*args: Any) -> Any:
+def raise_with_secret(*args: Any, **_options: Any) -> Any:
     try:
         return dict[str, str]()[SECRET]
     except KeyError as error:

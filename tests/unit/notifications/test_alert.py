@@ -384,7 +384,7 @@ def test_unreturned_properties_are_listed_but_trigger_no_alert(
     unreturned = Gap(cause=GapCause.UNRETURNED, path=("Backups",), reason="returned in the other region only")
     partly = finding(Outcome.CLEAN, "Database", gaps=(unreturned,))
     notification = _require_alert(document(drifted, partly))
-    assert "Database (AWS::S3::Bucket) Backups: returned in the other region only" in notification.text
+    assert "Some declared values of Database were not compared." in notification.text
     alone = document(partly)
     assert alone.exit_status == 0
     assert alone.summary.checked == 0

@@ -30,7 +30,9 @@ UNRESOLVABLE = "{{resolve:ssm-secure:/pw}}"
 class StubResolver(OfflineResolver):
     """Resolves REFERENCE, and nothing else."""
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: object = None
+    ) -> Mapping[str, Resolution]:
         responses = dict(super().resolve_all(record, state))
         for token in responses:
             if token == REFERENCE:

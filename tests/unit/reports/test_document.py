@@ -117,7 +117,7 @@ def test_only_fully_compared_resources_count_as_checked(finding: Factory, docume
         finding(Outcome.SKIPPED, "F"),
         finding(Outcome.CLEAN, "G", gaps=(Gap(path=("Value",), cause=GapCause.MASKED),)),
     ).summary
-    assert (summary.resources, summary.checked, summary.not_compared, summary.masked) == (7, 3, 2, 1)
+    assert (summary.resources, summary.checked, summary.not_compared, summary.masked) == (7, 2, 2, 1)
 
 
 def test_not_compared_reason_is_stored(finding: Factory, document: Factory) -> None:

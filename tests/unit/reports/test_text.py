@@ -162,7 +162,7 @@ def test_a_drifted_resource_can_be_partly_compared_too() -> None:
         references_unresolved=True,
     )
     lines = _render(partly)
-    assert "    ! Queue (AWS::SQS::Queue) [unresolvedToken]" in lines
+    assert "  not compared: Queue (--verbose gives the reasons)" in lines
     assert lines[-1].endswith("0 of 1 resource fully checked (1 only partially compared)")
 
 
@@ -176,7 +176,7 @@ def test_masked_undeclared_and_ignored_values_have_sections() -> None:
         ),
         warnings=("the older bucket name is deprecated",),
     )
-    assert "    Queue (AWS::SQS::Queue): Environment.Variables.TOKEN" in lines
+    assert "  not compared: Queue:Environment.Variables.TOKEN (--verbose gives the reasons)" in lines
     assert '      + Policies: ["admin"]' in lines
     assert "  . Queue (AWS::SQS::Queue) Tags: ignored (billing sets it) [low]" in lines
     assert "  ! the older bucket name is deprecated" in lines
@@ -204,7 +204,7 @@ def test_unreturned_property_prevents_check_mark() -> None:
         cause=GapCause.UNRETURNED, path=("Backups", "Days"), reason="returned in the other region only"
     )
     lines = _render(CLEAN, _make_finding(Outcome.CLEAN, "Database", gaps=(unreturned,)))
-    assert "    ! Database (AWS::SQS::Queue) Backups.Days: returned in the other region only" in lines
+    assert "  not compared: Database:Backups.Days (--verbose gives the reasons)" in lines
     assert lines[-1] == (
         "⚠ Shop (eu-west-1): no drift detected — 1 of 2 resources fully checked (1 only partially compared)"
     )

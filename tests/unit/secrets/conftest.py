@@ -31,7 +31,9 @@ class FakeResolver:
     resolutions: Mapping[str, str | Resolution]
     redactor: Redactor = dataclasses.field(default_factory=Redactor)
 
-    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
+    def resolve_all(
+        self, record: ResourceState, state: StackState, live: object = None
+    ) -> Mapping[str, Resolution]:
         return {token: self._resolve(token) for token in get_record_tokens(record)}
 
     def _resolve(self, token: str) -> Resolution:

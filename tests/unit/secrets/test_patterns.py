@@ -222,3 +222,15 @@ def test_similar_non_secret_is_unchanged(value: Any) -> None:
 def test_pathological_input_completes(text: str) -> None:
     mask_value(text)
     mask_value([text], "Command")
+
+
+@pytest.mark.parametrize(
+    ("text", "masked"),
+    [
+        ('add `secrets = ["arn:aws:secretsmanager:eu-west-1:111122223333:secret:Db-a1b2c3"]`', None),
+        ('add `secrets = ["<secret ARN>"]` or `secret_kms_key_arns = ["<key ARN>"]`', None),
+        ('passwords = ["quince9lantern", "other7lantern"]', 'passwords = ["***", "***"]'),
+    ],
+)
+def test_list_keeps_its_syntax_and_loses_only_credentials(text: str, masked: str | None) -> None:
+    assert mask_text_credentials(text) == (masked or text)

@@ -15,10 +15,15 @@ def test_every_resolvable_reference_names_its_actions(
 ) -> None:
     record = make_record(
         {
-            "A": "{{resolve:secretsmanager:prod/db:SecretString:pw}}{{resolve:ssm:/p:3}}",
-            "B": f"{{{{resolve:secretsmanager:{ARN}}}}}",
-            "C": "{{resolve:ssm-secure:/x}}",
-        }
+            "Environment": {
+                "Variables": {
+                    "A": "{{resolve:secretsmanager:prod/db:SecretString:pw}}{{resolve:ssm:/p:3}}",
+                    "B": f"{{{{resolve:secretsmanager:{ARN}}}}}",
+                    "C": "{{resolve:ssm-secure:/x}}",
+                }
+            },
+        },
+        resource_type="AWS::Lambda::Function",
     )
     secret = (
         "secretsmanager:GetSecretValue",

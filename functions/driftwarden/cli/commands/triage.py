@@ -150,7 +150,7 @@ def _format_explanation(
     lookup: LookupResult | None,
 ) -> Iterator[StyledLine]:
     (resource,) = report.resources
-    *details, _ = format_report(replace(report, resources=(replace(resource, physical_id=""),)))
+    *details, _ = format_report(replace(report, resources=(replace(resource, physical_id=""),)), verbose=True)
     target = f"{report.ref.name} ({report.ref.region})"
     yield StyledLine(f"{resource.logical_id} ({resource.resource_type}) in {target}", "title")
     yield StyledLine(f"  physical id: {physical_id}", "dim")

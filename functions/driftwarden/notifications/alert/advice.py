@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from driftwarden.core.advice import DEPLOY_CHANGE, SOURCE_ADVICE, format_cli_command
-from driftwarden.core.exit_codes import CLEAN
+from driftwarden.core.exit_codes import CLEAN, is_incomplete
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import NotComparedCause
 from driftwarden.reports.display import sort_findings
@@ -20,8 +20,8 @@ from driftwarden.reports.next_steps import (
 _ADVICE_BY_CAUSE: Final = {
     NotComparedCause.READ_FAILED: "Failed reads: apply the fix that is listed with the resource; "
     "after throttling or a timeout, scan again.",
-    NotComparedCause.REFUSED: "Unresolved references: apply the fix that is listed with the "
-    "resource, or write a secret reference as a full ARN, which includes its region.",
+    NotComparedCause.REFUSED: "Unread values: apply the fix that is listed with the resource, or acknowledge "
+    "the gap with the rule that `driftwarden drift` prints, in {source.rules_file}.",
     NotComparedCause.BASELINE_REFUSED: f"For each resource without a baseline, {DEPLOY_CHANGE}.",
     NotComparedCause.UNREADABLE_RECORD: "{source.repair}.",
 }
@@ -55,7 +55,13 @@ def explain_outcome(document: ScanReport) -> str:
     if document.exit_status == CLEAN and document.is_partial:
         return "The scanned resources have no drift. The rest of the stack was not scanned."
     if document.exit_status == CLEAN:
-        return "The stack has no drift. All supported resources were compared."
+        has_gaps = any(resource.cause or resource.gaps for resource in document.resources)
+        scope = (
+            "The report lists what could not be compared"
+            if has_gaps
+            else "All supported resources were compared"
+        )
+        return f"The stack has no drift. {scope}."
     if document.summary.drifted or document.summary.deleted:
         text = "Resources were changed outside a deployment. Deploying the same template does not undo that."
         if all(
@@ -135,7 +141,11 @@ def _build_rescan_step(document: ScanReport) -> NextStep:
 
 
 def _list_coverage_steps(document: ScanReport) -> list[str]:
-    causes = {_CAUSE_ALIASES.get(entry.cause, entry.cause) for entry in document.resources if entry.cause}
+    causes = {
+        _CAUSE_ALIASES.get(entry.cause, entry.cause)
+        for entry in document.resources
+        if entry.cause and is_incomplete(entry)
+    }
     return [
         text.format(source=SOURCE_ADVICE[document.source])
         for cause, text in _ADVICE_BY_CAUSE.items()

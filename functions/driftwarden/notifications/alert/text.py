@@ -162,11 +162,11 @@ def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
 
 
 def _format_partly_compared(content: dict[str, Any]) -> Iterator[str]:
-    if content.get("partlyCompared"):
-        yield from ("", "DECLARED PROPERTIES THAT AWS DOES NOT RETURN")
-    for entry in content.get("partlyCompared", []):
-        for unreturned in entry["paths"]:
-            yield f"  {entry['logicalId']} ({entry['type']}) {unreturned['path']}: {unreturned['reason']}"
+    if names := [entry["logicalId"] for entry in content.get("partlyCompared", [])]:
+        yield from (
+            "",
+            f"Some declared values of {', '.join(names)} were not compared. The report lists them.",
+        )
 
 
 def _format_footer(content: dict[str, Any]) -> Iterator[str]:

@@ -17,10 +17,11 @@ from driftwarden.core.findings import (
     StackReport,
     SuppressionKind,
 )
-from driftwarden.core.model import Outcome, Path, SeverityLevel
+from driftwarden.core.model import Outcome, Path, SeverityLevel, SourceKind
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.reports.display import get_identifiers, get_sides, list_warnings, sort_findings
 from driftwarden.reports.records import dump_record
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 
 _REQUIRED_GROUPS: Final = ("drifted", "deleted", "clean", "notSupported", "skipped", "notCompared")
 _OPTIONAL_GROUPS: Final = (
@@ -38,7 +39,11 @@ def build_stack_object(report: StackReport) -> dict[str, Any]:
         findings[finding.logical_id].append(finding)
     groups: dict[str, list[Any]] = {name: [] for name in (*_REQUIRED_GROUPS, *_OPTIONAL_GROUPS)}
     for resource in report.resources:
-        for group, fields in _iter_entries(resource, findings[resource.logical_id], report.policy):
+        is_nested = (resource.resource_type, report.ref.source) == (NESTED_STACK_TYPE, SourceKind.CDKD)
+        # Scripts written for cdkd find a nested stack under `notSupported`.
+        renamed = {"skipped": "notSupported"} if is_nested else {}
+        for name, fields in _iter_entries(resource, findings[resource.logical_id], report.policy):
+            group = renamed.get(name, name)
             groups[group].append({"logicalId": resource.logical_id, "type": resource.resource_type, **fields})
     groups["severities"].sort(
         key=lambda e: ("level" not in e, SeverityLevel(e.get("level") or e["potentialSeverity"]).rank)

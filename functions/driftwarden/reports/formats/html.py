@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from driftwarden.aws.console import is_console_url
+from driftwarden.core.exit_codes import is_fully_compared
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Finding, GapCause, Kind, ResourceResult, Source
 from driftwarden.core.formatting.paths import format_path
@@ -96,7 +97,7 @@ def _summarize(scan: ScanReport) -> tuple[str, str]:
     if scan.findings:
         note = f" Suppressed: {suppressed:,}." if suppressed else ""
         return f"Findings: {len(scan.findings) - suppressed:,}.{note} Resources in sync: {checked:,}.", ""
-    if scan.summary.not_compared or scan.summary.not_supported:
+    if scan.summary.checked + scan.summary.skipped < scan.summary.resources:
         return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
     if not checked:
         return "Nothing was compared.", "medium"
@@ -148,7 +149,7 @@ def _format_age(status: FindingStatus) -> str:
 
 def _list_in_sync(scan: ScanReport) -> list[ResourceResult]:
     differing = {finding.logical_id for finding in scan.findings}
-    return [r for r in scan.resources if r.outcome is Outcome.CLEAN and r.logical_id not in differing]
+    return [r for r in scan.resources if is_fully_compared(r) and r.logical_id not in differing]
 
 
 def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, Any]]:
@@ -172,7 +173,7 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, 
     groups: tuple[tuple[str, list[str], bool], ...] = (
         ("Listed only in the JSON report", summaries, True),
         ("Not fully compared", uncompared, True),
-        ("Declared properties that AWS does not return", list_gaps(GapCause.UNRETURNED), False),
+        ("Declared values that were not compared", list_gaps(GapCause.UNRETURNED), False),
         ("Warnings", list_warnings(scan.warnings, scan.resources), True),
         (
             "Suppressed findings",
@@ -181,7 +182,7 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, 
         ),
         ("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED), False),
         ("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED), False),
-        ("No properties to compare", list_resources(Outcome.SKIPPED), False),
+        ("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED), False),
         ("In sync", list(map(format_resource, _list_in_sync(scan))), False),
     )
     for title, entries, is_open in groups:

@@ -5,19 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import Outcome
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.records import dump_record
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
-    """Render one UTF-8 line per finding or uncompared resource."""
+    """Render one UTF-8 line per finding, uncompared resource or gap."""
     return b"".join(dumps(entry) + b"\n" for scan in scans for entry in build_entries(scan))
 
 
 def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
-    """Yield a stack's unsuppressed findings, most severe first, then its uncompared resources."""
+    """Yield a stack's unsuppressed findings, most severe first, then what was not compared."""
     stack = {
         "stack": scan.stack,
         "region": scan.region,
@@ -44,3 +46,8 @@ def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
             "type": item.resource_type,
             "cause": item.cause,
         }
+    for item in scan.resources:
+        whole = [Gap(path=(), reason=item.reason)] if item.outcome is Outcome.NOT_SUPPORTED else []
+        for gap in (*whole, *item.gaps):
+            resource = {"logicalId": item.logical_id, "type": item.resource_type}
+            yield {"kind": "gap", **stack, **resource, **dump_record(gap)}

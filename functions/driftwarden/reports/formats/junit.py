@@ -1,6 +1,6 @@
 """JUnit XML output with one test suite per stack and one test case per resource.
 
-Drift is a failure, and an uncompared resource is an error.
+Drift is a failure, and a gap that the user can clear is an error. Other gaps are listed as output.
 """
 
 from __future__ import annotations
@@ -10,15 +10,18 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome
 from driftwarden.reports.display import (
     IDENTIFIER_LABELS,
     format_difference,
+    format_gap,
     format_rule_ids,
     format_title,
     get_identifiers,
+    list_quiet_gaps,
     sort_findings,
 )
 from driftwarden.reports.document import ScanReport
@@ -73,12 +76,15 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
         failure = ET.SubElement(case, "failure", type=level, message=f"{level}: {format_title(failures[0])}")
         # XML 1.0 cannot represent control characters.
         failure.text = "\n".join(map(escape_controls, _format_lines(resource, failures)))
-    elif resource.cause:
+    elif resource.cause and is_incomplete(resource):
         ET.SubElement(case, "error", type="notCompared", message=resource.cause.value)
     elif findings or resource.outcome in _SKIP_MESSAGES:
-        ET.SubElement(
-            case, "skipped", message=_SKIP_MESSAGES.get(resource.outcome, "findings are suppressed")
-        )
+        message = _SKIP_MESSAGES.get(resource.outcome, "findings are suppressed")
+        ET.SubElement(case, "skipped", message=escape_controls(resource.reason) or message)
+    elif resource.cause:
+        ET.SubElement(case, "skipped", message="not fully compared")
+    if gaps := list_quiet_gaps(resource):
+        ET.SubElement(case, "system-out").text = "\n".join(format_gap(resource, gap) for gap in gaps)
 
 
 def _format_lines(resource: ResourceResult, findings: Sequence[Finding]) -> Iterator[str]:

@@ -11,7 +11,8 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.reports.display import format_difference, list_warnings, sort_findings
+from driftwarden.core.model import Outcome
+from driftwarden.reports.display import format_difference, list_warnings, sort_findings, summarize_gaps
 from driftwarden.reports.document import ScanReport
 
 MAX_TABLE_LENGTH: Final = 50_000
@@ -50,7 +51,7 @@ def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
     stacks = f"{len(scans):,} stack{'' if len(scans) == 1 else 's'}"
     if finding_count:
         return f"{finding_count:,} finding{'' if finding_count == 1 else 's'} in {stacks}"
-    partly = any(scan.uncompared for scan in scans)
+    partly = any(r.cause or r.gaps or r.outcome is Outcome.NOT_SUPPORTED for s in scans for r in s.resources)
     return f"no drift in {'the compared resources of ' if partly else ''}{stacks}"
 
 
@@ -73,6 +74,8 @@ def format_table_row(cells: Sequence[str]) -> str:
 
 def _format_notes(scan: ScanReport) -> Iterator[str]:
     stack = _format_stack(scan)
+    if summary := summarize_gaps(scan.resources):
+        yield f"- {stack}: {format_code_span(shorten(summary, _MAX_TEXT_LENGTH))}"
     for entry in scan.uncompared:
         yield (
             f"- {stack}: {format_code_span(entry.logical_id)} "

@@ -11,7 +11,13 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.display import format_description, list_warnings, sort_findings
+from driftwarden.reports.display import (
+    format_description,
+    format_gap,
+    list_quiet_gaps,
+    list_warnings,
+    sort_findings,
+)
 from driftwarden.reports.document import ScanReport
 from driftwarden.version import __version__
 
@@ -117,6 +123,10 @@ def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
 
 
 def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
+    for resource in scan.resources:
+        for gap in list_quiet_gaps(resource) if resource.gaps else ():
+            text = f"{scan.stack} ({scan.region}): not compared: {format_gap(resource, gap)}"
+            yield _build_notification(text) | {"level": "note"}
     for entry in scan.uncompared:
         yield _build_notification(
             f"{scan.stack} ({scan.region}): {entry.logical_id} ({entry.resource_type}) was not fully "

@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Any, Generic, TypeVar
 
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
-from driftwarden.core.findings import Finding, GapCause, Suppression, SuppressionKind
+from driftwarden.core.findings import Finding, Gap, GapCause, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.ignore_rules import FileRule
@@ -25,7 +25,7 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
 )
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.reports.document import ScanReport
@@ -105,13 +105,14 @@ class ScanEvidence:
             is_listed = bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
             return is_listed or self.document.destroyed or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
         is_read = resource.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)
-        if not is_read or (path and overlaps(path, (gap.path for gap in resource.gaps))):
+        if not is_read or (path and any(_hides(gap, path) for gap in resource.gaps)):
             return False
         if resource.cause is NotComparedCause.READ_FAILED:
             return bool(resource.list_gaps(GapCause.UNLISTED))
-        if resource.cause is NotComparedCause.UNRESOLVED_TOKEN and (
-            record := self.inputs.records.get(logical_id)
-        ):
+        is_located = resource.cause is NotComparedCause.UNRESOLVED_TOKEN or any(
+            g.fixable for g in resource.gaps
+        )
+        if is_located and (record := self.inputs.records.get(logical_id)):
             declared = _get_enclosing_value(record.properties, path)
             return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
         return resource.cause is None
@@ -289,6 +290,13 @@ def digest_live_value(value: Any) -> str:
     """Digest a redacted value. The expected value has no part in it, so a deploy cannot change a finding."""
     text = strip_fingerprints(json.dumps(to_json_value(value), sort_keys=True))
     return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
+def _hides(gap: Gap, path: Path) -> bool:
+    """A field that no read returns is no part of a finding on the list or object around it."""
+    if gap.cause is GapCause.UNRETURNED and not gap.fixable:
+        return is_within(path, [gap.path])
+    return overlaps(path, [gap.path])
 
 
 def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:

@@ -10,11 +10,12 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any, Final
 
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport, compute_finding_key
 from driftwarden.reports.history.coverage import track_coverage
@@ -235,12 +236,7 @@ def _extract_findings(evidence: ScanEvidence) -> Iterator[TrackedFinding]:
             document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class, type=""
         )
         return
-    uncompared = [
-        [r.logical_id, r.cause]
-        for r in document.uncompared
-        if r.cause is not NotComparedCause.UNRESOLVED_TOKEN
-    ]
-    if uncompared:
+    if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
         yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
     for finding in sort_findings(document.findings):
         yield _create_finding(

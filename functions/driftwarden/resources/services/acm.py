@@ -11,6 +11,7 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
 CERTIFICATE = ResourceType(
     name="AWS::CertificateManager::Certificate",
+    deploy_inputs=("DomainValidationOptions.*.HostedZoneId", "ValidationMethod"),
     service="acm",
     not_found_codes=("ResourceNotFoundException",),
     calls=(

@@ -32,7 +32,11 @@ CERTIFICATE_AUTHORITY = ParentType(
             "ResourcePolicy",
             Call("GetPolicy", {"ResourceArn": "{id}"}),
             field="Policy",
-            declared_by=(DeclaredBy("AWS::RAM::ResourceShare", "ResourceArns", creates=_is_share_policy),),
+            declared_by=(
+                DeclaredBy(
+                    "AWS::RAM::ResourceShare", "ResourceArns", creates=_is_share_policy, is_implied=True
+                ),
+            ),
             created_by="PutPolicy",
             delete=Write("DeletePolicy", {"ResourceArn": "{id}"}),
             arn="{id}",

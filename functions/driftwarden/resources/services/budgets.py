@@ -30,7 +30,6 @@ BUDGET = ResourceType(
         "Budget.TimePeriod.Start": Prop(kind=ComparisonKind.INSTANT, evidence="TimePeriod reference"),
         "NotificationsWithSubscribers": Prop(
             unreadable_reason="the Cloud Control read handler does not return it",
-            partly_compared=True,
             kind=ComparisonKind.SET,
             evidence=NOT_IN_RESPONSE,
         ),

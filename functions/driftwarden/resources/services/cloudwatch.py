@@ -137,7 +137,7 @@ ANOMALY_DETECTOR = ResourceType(
     name="AWS::CloudWatch::AnomalyDetector",
     properties={
         "MetricMathAnomalyDetector.MetricDataQueries.*.Label": Prop(
-            unreadable_reason="CloudWatch does not return it", partly_compared=True, evidence=UNDOCUMENTED
+            unreadable_reason="CloudWatch does not return it", evidence=UNDOCUMENTED
         ),
     },
 )

@@ -255,14 +255,12 @@ PROJECT = ResourceType(
         ),
         "SecondarySources.*.Auth": Prop(
             unreadable_reason="CodeBuild does not return source credentials",
-            partly_compared=True,
             evidence=UNDOCUMENTED,
         ),
         "ServiceRole": Prop(empty="", write=_SETTINGS, unset=ABSENT),
         "Source": Prop(_SOURCE, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
         "Source.Auth": Prop(
             unreadable_reason="CodeBuild does not return source credentials",
-            partly_compared=True,
             evidence=UNDOCUMENTED,
         ),
         "SourceVersion": Prop(empty="", write=_UPDATE_SOURCE),

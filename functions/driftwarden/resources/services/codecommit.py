@@ -15,6 +15,7 @@ from driftwarden.resources.spec.update_handler import UpdateHandler
 
 REPOSITORY = ResourceType(
     name="AWS::CodeCommit::Repository",
+    deploy_inputs=("Code",),
     reader_id="{props.RepositoryName}",
     attributes={
         "Arn": build_arn_template("codecommit", "{props.RepositoryName}"),

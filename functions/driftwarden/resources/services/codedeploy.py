@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import LIVE_REVERT, NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.sources import LIVE_REVERT, TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 DEPLOYMENT_GROUP = ResourceType(
     name="AWS::CodeDeploy::DeploymentGroup",
+    deploy_inputs=("Deployment",),
     properties={
-        "Deployment": Prop(
-            unreadable_reason="it starts a one-time deployment and is not stored", evidence=NOT_IN_RESPONSE
-        ),
         "Ec2TagFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "Ec2TagSet.Ec2TagSetList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "LoadBalancerInfo.ElbInfoList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),

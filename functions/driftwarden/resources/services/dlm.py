@@ -40,7 +40,6 @@ LIFECYCLE_POLICY = ResourceType(
         "DefaultPolicy": Prop(
             read=_read_default_policy_type,
             unreadable_reason="Cloud Control never returns it, and DLM returns it only for default policies",
-            partly_compared=True,
             evidence=RECORDED,
         ),
         "Description": Prop(),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 ENDPOINT = ResourceType(
@@ -20,10 +20,8 @@ ENDPOINT = ResourceType(
 
 REPLICATION_INSTANCE = ResourceType(
     name="AWS::DMS::ReplicationInstance",
+    deploy_inputs=("AllowMajorVersionUpgrade",),
     properties={
-        "AllowMajorVersionUpgrade": Prop(
-            unreadable_reason="it applies to one update and is not stored", evidence=NOT_IN_RESPONSE
-        ),
         "AvailabilityZone": Prop(
             controlled_by=accept_if(lambda value: value.is_enabled("MultiAZ")),
             evidence="ReplicationInstance reference: the standby is in another zone",

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from driftwarden.resources.services.rds import maintenance
 from driftwarden.resources.services.rds.common import (
-    DEPLOY_OPTION,
     MANAGED_PASSWORD,
-    RESTORE_OPTION,
     build_subnet_group_type,
 )
 from driftwarden.resources.services.rds.docdb_neptune import (
@@ -29,7 +27,6 @@ DB_INSTANCE = build_instance_type(
         "CACertificateIdentifier": Prop(
             write=MODIFY_INSTANCE_IMMEDIATELY, refuse=UNSET_REFUSAL, warn=CERTIFICATE_WARNING
         ),
-        "CertificateRotationRestart": DEPLOY_OPTION,
         "EnablePerformanceInsights": Prop(
             response_path="PerformanceInsightsEnabled",
             write=MODIFY_INSTANCE,
@@ -45,28 +42,21 @@ DB_CLUSTER = build_cluster_type(
     {
         "GlobalClusterIdentifier": Prop(
             unreadable_reason="DocumentDB's DescribeDBClusters does not return it",
-            partly_compared=True,
             evidence="DBCluster reference",
         ),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
         "MasterUserPassword": Prop(unreadable_reason="passwords are never returned"),
         "MasterUserSecretKmsKeyId": Prop(response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
-        "RestoreToTime": RESTORE_OPTION,
-        "RestoreType": RESTORE_OPTION,
-        "RotateMasterUserPassword": DEPLOY_OPTION,
         "ServerlessV2ScalingConfiguration": Prop(
             drop_empty_result(pick("MinCapacity", "MaxCapacity")), write=MODIFY_CLUSTER, refuse=UNSET_REFUSAL
         ),
-        "SnapshotIdentifier": RESTORE_OPTION,
-        "SourceDBClusterIdentifier": RESTORE_OPTION,
         "StorageType": Prop(
             write=MODIFY_CLUSTER,
             default="standard",
             warn=STORAGE_WARNING,
             evidence="CreateDBCluster reference",
         ),
-        "UseLatestRestorableTime": RESTORE_OPTION,
     },
 )
 

@@ -84,6 +84,7 @@ _TAGS = TagWrite(
 
 REPOSITORY = ResourceType(
     name="AWS::ECR::Repository",
+    deploy_inputs=("EmptyOnDelete", "LifecyclePolicy.RegistryId"),
     attributes={
         "Arn": build_arn_template("ecr", "repository/{id}"),
         "RepositoryUri": "{account}.dkr.ecr.{region}.{suffix}/{id}",
@@ -164,10 +165,6 @@ REPOSITORY = ResourceType(
             ),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
-        ),
-        "LifecyclePolicy.RegistryId": Prop(
-            unreadable_reason="the registry is always the account's own",
-            evidence="PutLifecyclePolicy reference",
         ),
         "RepositoryName": Prop(),
         "RepositoryPolicyText": Prop(

@@ -98,6 +98,7 @@ _FILE_SYSTEM_CHILDREN = (
 
 FILE_SYSTEM = ParentType(
     name="AWS::EFS::FileSystem",
+    deploy_inputs=("BypassPolicyLockoutSafetyCheck",),
     attributes={"Arn": build_arn_template("elasticfilesystem", "file-system/{id}")},
     restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     service="efs",

@@ -70,10 +70,10 @@ def _find_creator_entry(read: ChildRead) -> Child | None:
     )
 
 
-def _is_implicit_entry(entry: Child, read: ChildRead) -> bool:
+def _is_implied_entry(entry: Child, read: ChildRead) -> bool:
     if _is_node_entry(entry):
         return bool(entry["principalArn"] == read.get("props.ComputeConfig.NodeRoleArn"))
-    return _is_service_entry(entry, read) or entry == _find_creator_entry(read)
+    return entry == _find_creator_entry(read)
 
 
 def _get_node_role(entry: Child) -> str:
@@ -100,11 +100,14 @@ _ACCESS_ENTRIES = ChildCollection(
             values=pair_sets("AccessPolicies[*].PolicyArn", "AccessPolicies[*].AccessScope", camel_case=True),
         ),
         # EKS creates the entries of these roles (Amazon EKS User Guide, "Create access entries").
-        DeclaredBy("AWS::EKS::Capability", "ClusterName", "RoleArn"),
-        DeclaredBy("AWS::EKS::FargateProfile", "ClusterName", "PodExecutionRoleArn", _get_node_role),
-        DeclaredBy("AWS::EKS::Nodegroup", "ClusterName", "NodeRole", _get_node_role),
+        DeclaredBy("AWS::EKS::Capability", "ClusterName", "RoleArn", is_implied=True),
+        DeclaredBy(
+            "AWS::EKS::FargateProfile", "ClusterName", "PodExecutionRoleArn", _get_node_role, is_implied=True
+        ),
+        DeclaredBy("AWS::EKS::Nodegroup", "ClusterName", "NodeRole", _get_node_role, is_implied=True),
     ),
-    is_implicit=_is_implicit_entry,
+    is_implicit=lambda entry, read: not _is_node_entry(entry) and _is_service_entry(entry, read),
+    is_implied=_is_implied_entry,
     created_by="CreateAccessEntry",
     level=SeverityLevel.HIGH,
     effect="An added access entry lets a principal use the Kubernetes API",
@@ -148,6 +151,7 @@ NODEGROUP = ResourceType(
 
 ADDON = ResourceType(
     name="AWS::EKS::Addon",
+    deploy_inputs=("PreserveOnDelete", "ResolveConflicts"),
     properties={"ConfigurationValues": Prop(never_defaulted=True, evidence="CreateAddon reference")},
 )
 

@@ -109,6 +109,7 @@ PARAMETER_GROUP = ResourceType(name="AWS::ElastiCache::ParameterGroup", follow_u
 
 CACHE_CLUSTER = ResourceType(
     name="AWS::ElastiCache::CacheCluster",
+    deploy_inputs=("AZMode", "SnapshotArns", "SnapshotName"),
     follow_up=_REBOOT,
     restore="elasticache:CreateCacheCluster, if a snapshot exists",
     service="elasticache",
@@ -125,7 +126,6 @@ CACHE_CLUSTER = ResourceType(
     derived_from={"CacheParameterGroupName": ("EngineVersion",)},
     uncaptured=("LogDeliveryConfigurations",),
     properties={
-        "AZMode": Prop(unreadable_reason="the API returns the zones, but not how they were chosen"),
         "AutoMinorVersionUpgrade": Prop(
             write=_MODIFY, warn=RevertWarning("automatic engine patching is disabled", becomes(False))
         ),

@@ -203,6 +203,7 @@ def _build_block_props(
 
 FILE_SYSTEM = ResourceType(
     name="AWS::FSx::FileSystem",
+    deploy_inputs=("BackupId",),
     restore="fsx:CreateFileSystemFromBackup, if a backup exists",
     service="fsx",
     not_found_codes=("FileSystemNotFound",),
@@ -232,7 +233,6 @@ FILE_SYSTEM = ResourceType(
         ),
     ),
     properties={
-        "BackupId": Prop(unreadable_reason="used only when the file system is created"),
         "FileSystemType": Prop(),
         "FileSystemTypeVersion": Prop(
             empty="",

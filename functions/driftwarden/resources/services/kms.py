@@ -146,6 +146,7 @@ _KEY_CHILDREN = (
 
 KEY = ParentType(
     name="AWS::KMS::Key",
+    deploy_inputs=("BypassPolicyLockoutSafetyCheck", "PendingWindowInDays"),
     attributes={"Arn": build_arn_template("kms", "key/{id}")},
     console_page="kms/home#/kms/keys/{id}",
     undelete="kms:CancelKeyDeletion during the waiting period, then kms:EnableKey",

@@ -2,27 +2,19 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import LIVE_REVERT
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 GEOFENCE_COLLECTION = ResourceType(
     name="AWS::Location::GeofenceCollection",
-    properties={
-        "PricingPlanDataSource": Prop(
-            unreadable_reason="Amazon Location does not use it any more", evidence=SCHEMA_DESCRIPTION
-        )
-    },
+    deploy_inputs=("PricingPlanDataSource",),
 )
 
 
 TRACKER = ResourceType(
     name="AWS::Location::Tracker",
-    properties={
-        "PricingPlanDataSource": Prop(
-            unreadable_reason="Amazon Location does not use it any more", evidence=SCHEMA_DESCRIPTION
-        )
-    },
+    deploy_inputs=("PricingPlanDataSource",),
     update_handler=UpdateHandler(reset_values={"PositionFiltering": "TimeBased"}, evidence=LIVE_REVERT),
 )
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.core.model import UNKNOWN, Properties
-from driftwarden.resources.spec.sources import LIVE_REVERT, NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Prop, ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
@@ -15,12 +15,10 @@ def _drop_legacy_option(model: Model, _: Properties) -> None:
 
 DOMAIN = ResourceType(
     name="AWS::OpenSearchService::Domain",
+    deploy_inputs=("SkipShardMigrationWait",),
     attributes={"Arn": build_arn_template("es", "domain/{id}"), "DomainArn": "{attrs.Arn}"},
     properties={
         "AdvancedOptions": Prop(initial_value=UNKNOWN, evidence=RECORDED),
-        "SkipShardMigrationWait": Prop(
-            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
-        ),
     },
     update_handler=UpdateHandler(
         not_resent=("AdvancedSecurityOptions.MasterUserOptions",),

@@ -10,7 +10,7 @@ from driftwarden.resources.spec.controllers import ControlledValue, Controller, 
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -51,6 +51,7 @@ _REBOOT = FollowUp(
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
+    deploy_inputs=("ResourceAction", "RevisionTarget", "RotateEncryptionKey", "SnapshotCopyManual"),
     restore="redshift:RestoreFromClusterSnapshot, if a snapshot exists",
     properties={
         "AvailabilityZone": Prop(
@@ -75,19 +76,6 @@ CLUSTER = ResourceType(
             controlled_by=_accept_scheduled_resize("NumberOfNodes"), evidence="ScheduledActionType reference"
         ),
         "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
-        "ResourceAction": Prop(
-            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
-        ),
-        "RevisionTarget": Prop(
-            unreadable_reason="a deploy-time option that AWS does not store",
-            evidence="Cluster reference: the response has no such field",
-        ),
-        "RotateEncryptionKey": Prop(
-            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
-        ),
-        "SnapshotCopyManual": Prop(
-            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
-        ),
     },
     follow_up=_REBOOT,
     update_handler=UpdateHandler(

@@ -15,7 +15,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, TagWrite, Write
+from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -67,7 +67,9 @@ _SECRET_CHILDREN = (
         field="ResourcePolicy",
         declared_by=(
             DeclaredBy("AWS::SecretsManager::ResourcePolicy", "SecretId"),
-            DeclaredBy("AWS::MSK::BatchScramSecret", "SecretArnList", creates=_is_msk_policy),
+            DeclaredBy(
+                "AWS::MSK::BatchScramSecret", "SecretArnList", creates=_is_msk_policy, is_implied=True
+            ),
         ),
         created_by="PutResourcePolicy",
         delete=Write("DeleteResourcePolicy", {"SecretId": "{id}"}),
@@ -77,6 +79,7 @@ _SECRET_CHILDREN = (
 
 SECRET = ParentType(
     name="AWS::SecretsManager::Secret",
+    deploy_inputs=("GenerateSecretString",),
     undelete="secretsmanager:RestoreSecret during the recovery window",
     service="secretsmanager",
     not_found_codes=("ResourceNotFoundException",),
@@ -119,4 +122,10 @@ SECRET = ParentType(
     ),
 )
 
-TYPES = (SECRET,)
+TARGET_ATTACHMENT = ResourceType(
+    name="AWS::SecretsManager::SecretTargetAttachment",
+    # The registry schema lists secretsmanager:GetSecretValue for the read handler.
+    optional_read="it is stored in the secret's value, which the caller may not read",
+)
+
+TYPES = (SECRET, TARGET_ATTACHMENT)

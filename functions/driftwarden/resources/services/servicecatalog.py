@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.sources import LIVE_REVERT, NOT_IN_RESPONSE
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import LIVE_REVERT
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 CLOUD_FORMATION_PROVISIONED_PRODUCT = ResourceType(
     name="AWS::ServiceCatalog::CloudFormationProvisionedProduct",
-    properties={
-        "AcceptLanguage": Prop(
-            unreadable_reason="only sets the language of the request", evidence=NOT_IN_RESPONSE
-        ),
-    },
+    deploy_inputs=("AcceptLanguage",),
 )
 
 

@@ -8,6 +8,7 @@ from driftwarden.resources.spec.types import Prop, ResourceType
 
 CANARY = ResourceType(
     name="AWS::Synthetics::Canary",
+    deploy_inputs=("StartCanaryAfterCreation",),
     properties={"ArtifactS3Location": Prop(kind=ComparisonKind.BUCKET_PATH, evidence=UNDOCUMENTED)},
 )
 

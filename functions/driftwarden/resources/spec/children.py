@@ -56,6 +56,8 @@ class DeclaredBy:
             Policies need none.
         creates: Replaces `keys` for children that AWS creates for the resource. Nothing else compares them,
             so it must check the child's content.
+        is_implied: Whether the child is a side effect of the resource, whose own scan does not compare it.
+            The child is then reported as a gap.
     """
 
     resource_type: str
@@ -65,6 +67,7 @@ class DeclaredBy:
     ignore_case: bool = False
     values: ValuePairs | None = None
     creates: Callable[[ResourceState, Child], bool] | None = None
+    is_implied: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +130,9 @@ class ChildCollection:
         describe: Returns fields that the listing lacks. It is called only for additions.
         omit: Fields left out of the reported definition because they change by themselves or are credentials.
         declared_by: The resource types that declare such a child.
-        is_implicit: Whether AWS or the parent's own properties created the child, or it is being deleted.
+        is_implicit: Whether AWS created the child, a property of the parent compares it, or it is being
+            deleted.
+        is_implied: Whether the parent's properties create the child without describing it. It is then a gap.
         unless_reported: A property of the parent that also holds these children. The collection is skipped
             while that property has a finding.
         inline_list: A list property of the parent that also holds these children, but cannot be reverted.
@@ -151,6 +156,7 @@ class ChildCollection:
     omit: tuple[str, ...] = ()
     declared_by: tuple[DeclaredBy, ...] = ()
     is_implicit: Callable[[Child, ChildRead], bool] | None = None
+    is_implied: Callable[[Child, ChildRead], bool] | None = None
     unless_reported: str = ""
     inline_list: str = ""
     skip_reason: Callable[[Properties], str] | None = None

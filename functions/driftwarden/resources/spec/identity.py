@@ -7,12 +7,22 @@ A pattern is text with placeholders, or a function of the `DeployedResource`. Th
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
 if TYPE_CHECKING:
     from driftwarden.resources.spec.types import Call
+
+_ID_FORMS: Final = {
+    "arn": re.compile(r"arn:[^|]*"),
+    "url": re.compile(r"https?://[^|]*"),
+    "composite": re.compile(r".*\|.*"),
+    "hex": re.compile(r"(?:[a-z][a-z0-9]*-)+[0-9a-f]{8,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"),
+    # CloudFormation's `Stack-LogicalId-RANDOM`, which older providers reported in place of the real id.
+    "generated": re.compile(r"[\w-]+-[A-Za-z0-9]+-(?=\d*[A-Za-z])[A-Za-z0-9]{12,13}"),
+}
 
 
 class DeployedResource(Protocol):
@@ -43,6 +53,11 @@ class LiveAttribute:
     path: str
     call: Call | None = None
     prefer_event: bool = False
+
+
+def classify_id(physical_id: str) -> str:
+    """Return the form of a physical id: arn, url, composite, hex, generated or name."""
+    return next((form for form, pattern in _ID_FORMS.items() if pattern.fullmatch(physical_id)), "name")
 
 
 def id_after(separator: str) -> Callable[[DeployedResource], str]:

@@ -126,10 +126,8 @@ class Prop:
         initial_value: Value that the service sets if none is declared; UNKNOWN matches any. Unlike a
             `default`, it is not equivalent to a missing value. May be a function of the live resource. For
             AT_LEAST and ATTRIBUTES lists: the known elements, each identified by its first field.
-        unreadable_reason: Why no read returns the declared value. The property is then read only if
-            `response_path` or `read` is set.
-        partly_compared: The unreadable value is in effect, so a resource that declares it is reported as
-            partly compared.
+        unreadable_reason: Why no read returns the declared value, which is reported as a gap. The property is
+            then read only if `response_path` or `read` is set.
         rewritten_reason: Why the service changes the value at run time, unless the template declares it.
         alternate: Another property under which AWS may return the value.
         substitutions: The property that supplies values for `${name}` placeholders.
@@ -168,7 +166,6 @@ class Prop:
     never_defaulted: bool = False
     initial_value: Any = ABSENT
     unreadable_reason: str = ""
-    partly_compared: bool = False
     rewritten_reason: str = ""
     alternate: str = ""
     substitutions: str = ""
@@ -258,6 +255,9 @@ class ResourceType:
         custom_reader: Reads all properties, for types that `calls` cannot describe.
         camel_case_api: Whether request and response fields start with a lower-case letter.
         properties: Declarations by property name or dotted path, sorted.
+        deploy_inputs: Dotted paths that only control a deployment or deletion, or address the resource. AWS
+            keeps nothing of them that could be edited, so they are no gap.
+        optional_read: Why a denied read is a permanent gap rather than a failure.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
             With Cloud Control, the properties are under `model`.
         expansions: Replace the properties that define other values indirectly with those values.
@@ -300,6 +300,8 @@ class ResourceType:
     custom_reader: Callable[[ResourceRead], Mapping[str, Any]] | None = None
     camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
+    deploy_inputs: tuple[str, ...] = ()
+    optional_read: str = ""
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     expansions: tuple[Expansion, ...] = ()
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)

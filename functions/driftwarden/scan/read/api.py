@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Mapping
 from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import RESTORE_STATE
@@ -29,6 +30,8 @@ from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 
 log = logging.getLogger(__name__)
+
+_INVALID_ID: Final = re.compile("Malformed|Validation|InvalidParameter|InvalidRequest|InvalidArn")
 
 
 def read_resource(
@@ -79,7 +82,8 @@ def run_read(context: ReadContext) -> ReadResult:
     if record.id_error:
         return ReadFailure(reason=record.id_error.reason)
     result = DeletedResource() if record.is_missing else _run_reader(context)
-    if isinstance(result, DeletedResource) and not record.id_verified:
+    is_rejected = isinstance(result, ReadFailure) and _INVALID_ID.search(result.code)
+    if not record.id_verified and (result == DeletedResource() or (is_rejected and not context.responses)):
         return UnsupportedResource(
             f"AWS found no {record.resource_type} with this id; it was deleted, or its API uses another id"
         )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from driftwarden.aws.denials import find_denied_action
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
 from driftwarden.core.model import (
     ABSENT,
     DeletedResource,
@@ -14,8 +16,8 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
-from driftwarden.resources.registry import find_parent_type
-from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
+from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.deletion import is_deleted_status, list_status_paths
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.context import ReadContext
@@ -52,11 +54,13 @@ def _get_resource(context: ReadContext) -> ReadResult:
     """
     resource_type = context.record.resource_type
     is_identifier = context.record.provisioned_by == "cc-api" and context.record.id_verified
-    if resource_type in RUNTIME_STATE_TYPES:
+    if resource_type == NESTED_STACK_TYPE:
         return UnsupportedResource(
             f"Cloud Control returns {resource_type} in a different shape than the template"
         )
-    result = read_declared_type(context)
+    result, spec = read_declared_type(context), get_declaration(resource_type)
+    if spec and spec.optional_read and _is_denied(result):
+        return UnsupportedResource(spec.optional_read)
     if not is_identifier and (result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)):
         return UnsupportedResource(
             f"Cloud Control found no {resource_type}; the recorded id may not be a Cloud Control identifier"
@@ -78,6 +82,13 @@ def _has_deleted_status(record: ResourceState, live: Properties) -> bool:
     return any(
         is_deleted_status(get_path(live, path)) and get_path(record.properties, path) is ABSENT
         for path in list_status_paths(record.resource_type)
+    )
+
+
+def _is_denied(result: ReadResult) -> bool:
+    """A handler can report the denial of its own request as a general error."""
+    return isinstance(result, ReadFailure) and (
+        result.code in ACCESS_DENIED_CODES or bool(find_denied_action(result.reason))
     )
 
 

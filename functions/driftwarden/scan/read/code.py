@@ -80,8 +80,12 @@ def download_package(url: str, code_hash: str) -> bytes:
     return package
 
 
-def match_inline_code(package: bytes, text: str) -> str | None:
-    """Return a digest of a package's files if its only source file is `text`, otherwise None."""
+def match_inline_code(package: bytes, text: str) -> tuple[str, list[str]] | None:
+    """Compare a package with inline code.
+
+    Returns:
+        If its only source file is `text`, a digest of all files and the names of the others. Otherwise None.
+    """
     try:
         with ZipFile(io.BytesIO(package)) as archive:
             entries = [entry for entry in archive.infolist() if not entry.is_dir()]
@@ -95,7 +99,8 @@ def match_inline_code(package: bytes, text: str) -> str | None:
     ]
     # CloudFormation returns a template with `?` in place of each non-ASCII character.
     expected = restore_text(text.strip(string.whitespace), sources)
-    return hashlib.sha256(repr(files).encode()).hexdigest() if sources == [expected] else None
+    skipped = [name for name, _ in files if _HELPER_FILE.fullmatch(name)]
+    return (hashlib.sha256(repr(files).encode()).hexdigest(), skipped) if sources == [expected] else None
 
 
 def _read_entry(archive: ZipFile, entry: ZipInfo) -> bytes:

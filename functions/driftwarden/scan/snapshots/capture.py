@@ -16,6 +16,7 @@ from typing import Any
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.kms import is_resolved_alias
@@ -23,7 +24,6 @@ from driftwarden.compare.objects import is_new_field
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.unreturned import is_deeply_empty
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState

@@ -9,11 +9,10 @@ from typing import Final
 import orjson
 
 from driftwarden.core.errors import StateError
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.api import Item, StackApi
 from driftwarden.state.cloudformation.description import is_stable_status
 from driftwarden.state.template.parser import Template, parse_template
-
-NESTED_STACK_TYPE: Final = "AWS::CloudFormation::Stack"
 
 _MAX_EVENTS: Final = 2_000
 """Covers the creation of a stack of the maximum size: 500 resources with three events each."""

@@ -12,10 +12,10 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ResourceState, UnknownValue
 from driftwarden.core.property_paths import get_value
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.secrets import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
-from driftwarden.state.cloudformation.contents import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
 from driftwarden.state.template.inputs import Lookups, StackInputs, ValueUnavailable
 from driftwarden.state.template.resolver import TemplateResolver, limit_recursion

@@ -11,9 +11,9 @@ from typing import Any, Final
 from driftwarden.core.errors import ResourceMissing, ValueUnavailable
 from driftwarden.core.model import ABSENT, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.resources.registry import get_declaration, has_recorded_id
+from driftwarden.resources.registry import get_declaration, list_recorded_id_forms
 from driftwarden.resources.schema import Shape, TypeSchema, get_schema
-from driftwarden.resources.spec.identity import LiveAttribute, Pattern
+from driftwarden.resources.spec.identity import LiveAttribute, Pattern, classify_id
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.state.template.evaluator import Evaluator
@@ -83,7 +83,10 @@ class ResourceIdentity:
         except ValueUnavailable as error:
             return replace(record, id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable))
         is_from_properties = isinstance(pattern, str) and bool(pattern) and "{id" not in pattern
-        return replace(record, id_verified=is_from_properties or has_recorded_id(spec.name))
+        forms = list_recorded_id_forms(spec.name)
+        # A function that translates an id knows all of its forms.
+        is_known_form = bool(forms) if callable(pattern) else classify_id(self.id) in forms
+        return replace(record, id_verified=is_from_properties or is_known_form)
 
     def list_arns(self) -> dict[str, str]:
         """Return the ARN attributes that need no request."""

@@ -85,6 +85,8 @@ class TestJsonLines:
             ("modified", "Orders", "VisibilityTimeout", "medium"),
             ("modified", "Orders", "Tags", "low"),
             ("notCompared", "Db", None, None),
+            ("gap", "Odd", "", None),
+            ("gap", "Quiet", "Endpoint", None),
         ]
         assert (lines[2]["expected"], lines[2]["live"]) == (30, 120)
         assert "live" not in lines[3]
@@ -158,7 +160,7 @@ class TestJunit:
             "Db": ["error"],
             "Odd": ["skipped"],
             "Orders": ["failure"],
-            "Quiet": [],
+            "Quiet": ["system-out"],
             "Topic": ["failure"],
             "Tuned": ["skipped"],
             "Url": ["failure"],
@@ -180,6 +182,7 @@ class TestJunit:
             "testsuite",
             "properties",
             "property",
+            "system-out",
             "testcase",
             "failure",
             "error",

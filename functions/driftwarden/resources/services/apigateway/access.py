@@ -129,6 +129,7 @@ _API_READER = ResourceType(
 
 API = ParentType(
     name="AWS::ApiGateway::RestApi",
+    deploy_inputs=("CloneFrom", "FailOnWarnings", "Mode", "Parameters"),
     console_page="apigateway/main/apis/{id}/resources?api={id}",
     service="apigateway",
     not_found_codes=("NotFoundException",),

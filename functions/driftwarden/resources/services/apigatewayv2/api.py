@@ -58,6 +58,7 @@ _API_TAGS = _build_tag_write(lambda context: _build_arn(context, f"/apis/{contex
 
 API = ParentType(
     name="AWS::ApiGatewayV2::Api",
+    deploy_inputs=("FailOnWarnings",),
     attributes={"ApiEndpoint": "https://{id}.execute-api.{region}.{suffix}"},
     service="apigatewayv2",
     not_found_codes=NOT_FOUND_CODES,

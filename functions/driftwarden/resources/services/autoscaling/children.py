@@ -69,7 +69,9 @@ GROUP_CHILDREN = (
                 "AutoScalingGroupName",
                 lambda record: [record.physical_id.rpartition(":policyName/")[2]],
             ),
-            DeclaredBy("AWS::AutoScalingPlans::ScalingPlan", creates=_is_scaling_plan_policy),
+            DeclaredBy(
+                "AWS::AutoScalingPlans::ScalingPlan", creates=_is_scaling_plan_policy, is_implied=True
+            ),
         ),
         is_implicit=_is_capacity_provider_policy,
         created_by="PutScalingPolicy",

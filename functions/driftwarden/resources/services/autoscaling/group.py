@@ -223,6 +223,7 @@ _TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 AUTO_SCALING_GROUP = ParentType(
     name="AWS::AutoScaling::AutoScalingGroup",
+    deploy_inputs=("InstanceId", "SkipZonalShiftValidation"),
     attributes={"AutoScalingGroupARN": LiveAttribute("AutoScalingGroupARN")},
     service="autoscaling",
     not_found_codes=_NOT_FOUND_CODES,

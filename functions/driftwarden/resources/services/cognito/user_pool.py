@@ -314,7 +314,6 @@ USER_POOL = ParentType(
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(
             unreadable_reason="Cognito returns the password policy's validity period instead",
-            partly_compared=True,
             evidence="AdminCreateUserConfigType reference: no longer in use",
         ),
         "AliasAttributes": Prop(empty=[]),

@@ -150,6 +150,7 @@ def _build_autoscaled_prop(level: str, kind: str) -> Prop:
 
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
+    deploy_inputs=("ImportSourceSpecification",),
     attributes={
         "Arn": build_arn_template("dynamodb", "table/{id}"),
         "StreamArn": LiveAttribute("LatestStreamArn", prefer_event=True),

@@ -269,6 +269,7 @@ ROUTE_TABLE_CHILDREN = (
                     "AWS::FSx::FileSystem",
                     f"{block}.RouteTableIds",
                     creates=partial(_is_floating_route, block),
+                    is_implied=True,
                 )
                 for block in ("OntapConfiguration", "OpenZFSConfiguration")
             ),

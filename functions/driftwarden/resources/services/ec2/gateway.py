@@ -103,6 +103,7 @@ def _read_zone_addresses(context: ResourceRead) -> Any:
 
 NAT_GATEWAY = ResourceType(
     name="AWS::EC2::NatGateway",
+    deploy_inputs=("MaxDrainDurationSeconds",),
     console_page="vpcconsole/home#NatGatewayDetails:natGatewayId={id}",
     service="ec2",
     not_found_codes=("NatGatewayNotFound",),

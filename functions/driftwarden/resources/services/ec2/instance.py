@@ -76,6 +76,7 @@ _RESTART_WARNING = "the instance is stopped and restarted, and its instance stor
 
 INSTANCE = ResourceType(
     name="AWS::EC2::Instance",
+    deploy_inputs=("AdditionalInfo", "PropagateTagsToVolumeOnCreation"),
     attributes={
         "AvailabilityZone": LiveAttribute("Placement.AvailabilityZone"),
         "PrivateIp": LiveAttribute("PrivateIpAddress"),
@@ -146,12 +147,10 @@ INSTANCE = ResourceType(
         "EbsOptimized": Prop(warn=_RESTART_WARNING),
         "ElasticGpuSpecifications": Prop(
             unreadable_reason="EC2 returns the accelerator's id, not its type",
-            partly_compared=True,
             evidence="ElasticGpuAssociation reference",
         ),
         "ElasticInferenceAccelerators": Prop(
             unreadable_reason="EC2 returns the accelerator's id, not its type",
-            partly_compared=True,
             evidence="ElasticInferenceAcceleratorAssociation reference",
         ),
         "EnclaveOptions": Prop(pick("Enabled")),
@@ -177,7 +176,6 @@ INSTANCE = ResourceType(
         "KeyName": Prop(),
         "LaunchTemplate": Prop(
             unreadable_reason="EC2 does not return the launch template of an instance",
-            partly_compared=True,
             evidence="Instance reference",
         ),
         "MetadataOptions": Prop(lambda options: non_empty()(pick(*_METADATA)(options))),

@@ -370,7 +370,6 @@ SECURITY_GROUP_INGRESS = ResourceType(
         "SourceSecurityGroupId": Prop(),
         "SourceSecurityGroupName": Prop(
             unreadable_reason="EC2 returns the id of the source group, not its name",
-            partly_compared=True,
             evidence="UserIdGroupPair reference",
         ),
         "SourceSecurityGroupOwnerId": Prop(),

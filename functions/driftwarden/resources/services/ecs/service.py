@@ -138,6 +138,7 @@ def _drop_daemon_count(model: Model, _: Properties) -> None:
 
 SERVICE = ResourceType(
     name="AWS::ECS::Service",
+    deploy_inputs=("ForceNewDeployment",),
     attributes={"Name": id_after("/"), "ServiceArn": "{id}"},
     service="ecs",
     camel_case_api=True,

@@ -231,6 +231,7 @@ def _finalize_rule(model: Model, stored: Properties) -> None:
 
 LISTENER_RULE = ResourceType(
     name="AWS::ElasticLoadBalancingV2::ListenerRule",
+    deploy_inputs=("ListenerArn",),
     properties={
         "Actions.*": Prop(controlled_by=resolve_forward_action, evidence=BUG_REPORT),
         "Actions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,

@@ -88,6 +88,7 @@ _ATTRIBUTES = build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalanc
 
 LOAD_BALANCER = ParentType(
     name="AWS::ElasticLoadBalancingV2::LoadBalancer",
+    deploy_inputs=("EnableCapacityReservationProvisionStabilize",),
     attributes={
         "CanonicalHostedZoneID": LiveAttribute("CanonicalHostedZoneId"),
         "DNSName": LiveAttribute("DNSName"),

@@ -142,9 +142,7 @@ CLUSTER = ResourceType(
     ),
     uncaptured=("AutoTerminationPolicy", "ManagedScalingPolicy"),
     properties={
-        "AdditionalInfo": Prop(
-            unreadable_reason="no API returns it", partly_compared=True, evidence="Cluster reference"
-        ),
+        "AdditionalInfo": Prop(unreadable_reason="no API returns it", evidence="Cluster reference"),
         "Applications": Prop(empty=[], kind=ComparisonKind.SET, evidence=TERRAFORM),
         "AutoScalingRole": Prop(empty=""),
         "AutoTerminationPolicy": Prop(

@@ -35,14 +35,12 @@ _DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), style="w
 
 DATABASE = ResourceType(
     name="AWS::Glue::Database",
+    deploy_inputs=("CatalogId",),
     located_by=("CatalogId",),
     service="glue",
     not_found_codes=NOT_FOUND,
     calls=(Call("GetDatabase", _build_catalog_params(Name="{id}"), result_path="Database"),),
     properties={
-        "CatalogId": Prop(
-            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
-        ),
         "DatabaseInput": Prop(
             pick_with_defaults(
                 {"Description": "", "Parameters": {}},
@@ -58,7 +56,6 @@ DATABASE = ResourceType(
         ),
         "DatabaseInput.CreateTableDefaultPermissions": Prop(
             unreadable_reason="the returned value depends on the account's Lake Formation settings",
-            partly_compared=True,
             initial_value=UNKNOWN,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -105,6 +102,7 @@ def _is_iceberg_annotation(value: ControlledValue) -> bool:
 
 TABLE = ResourceType(
     name="AWS::Glue::Table",
+    deploy_inputs=("CatalogId",),
     reader_id="{props.DatabaseName}|{id}",
     located_by=("CatalogId",),
     service="glue",
@@ -115,9 +113,6 @@ TABLE = ResourceType(
     ),
     to_capture_format={"TableInput": omit_field("ViewDefinition")},
     properties={
-        "CatalogId": Prop(
-            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
-        ),
         "DatabaseName": Prop(response_path="id.0", kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
         "Name": Prop(response_path="id.1"),
         "TableInput": Prop(
@@ -155,6 +150,7 @@ TABLE = ResourceType(
 
 CONNECTION = ResourceType(
     name="AWS::Glue::Connection",
+    deploy_inputs=("CatalogId", "ConnectionInput.ValidateCredentials"),
     located_by=("CatalogId",),
     service="glue",
     not_found_codes=NOT_FOUND,
@@ -164,7 +160,6 @@ CONNECTION = ResourceType(
     ),
     uncaptured=("Tags",),
     properties={
-        "CatalogId": Prop(unreadable_reason="only identifies the catalog to query"),
         "ConnectionInput": Prop(
             pick_with_defaults(
                 {

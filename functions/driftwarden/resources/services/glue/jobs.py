@@ -158,6 +158,7 @@ CRAWLER = ResourceType(
 
 TRIGGER = ResourceType(
     name="AWS::Glue::Trigger",
+    deploy_inputs=("StartOnCreation",),
     service="glue",
     not_found_codes=NOT_FOUND,
     calls=(

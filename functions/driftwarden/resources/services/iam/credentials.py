@@ -74,6 +74,7 @@ _ACCESS_KEY = Write("UpdateAccessKey", {"AccessKeyId": "{id}", "UserName": "{key
 
 ACCESS_KEY = ResourceType(
     name="AWS::IAM::AccessKey",
+    deploy_inputs=("Serial",),
     service="iam",
     not_found_codes=NOT_FOUND,
     calls=(
@@ -87,7 +88,6 @@ ACCESS_KEY = ResourceType(
         ),
     ),
     properties={
-        "Serial": Prop(unreadable_reason="only triggers key replacement on deploy; it is not sent to IAM"),
         "Status": Prop(
             response_path="key.Status",
             write=_ACCESS_KEY,

@@ -105,6 +105,7 @@ _FUNCTION_TAGS = TagWrite(
 
 FUNCTION = ParentType(
     name="AWS::Lambda::Function",
+    deploy_inputs=("PublishToLatestPublished",),
     attributes={"Arn": build_arn_template("lambda", "function:{id}")},
     console_page="lambda/home#/functions/{id}",
     service="lambda",

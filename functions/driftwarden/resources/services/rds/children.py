@@ -22,12 +22,6 @@ _AUTOSCALED_REPLICA: Final = re.compile(r"application-autoscaling-[0-9a-f-]+")
 """Aurora User Guide, "Amazon Aurora Auto Scaling with Aurora Replicas"."""
 
 
-def _is_created_by_rds(member: Child, read: ChildRead) -> bool:
-    """Recognize autoscaled replicas and the members of a Multi-AZ DB cluster (CreateDBCluster reference)."""
-    is_multi_az_cluster = read.properties.get("Engine") in ("mysql", "postgres")
-    return is_multi_az_cluster or bool(_AUTOSCALED_REPLICA.fullmatch(member["DBInstanceIdentifier"]))
-
-
 def _describe_instance(member: Child, read: ChildRead) -> Child:
     details = read.fetch(_DESCRIBE_INSTANCE, DBInstanceIdentifier=member["DBInstanceIdentifier"])
     return {name: details[name] for name in ("DBInstanceClass", "PubliclyAccessible") if name in details}
@@ -41,7 +35,9 @@ CLUSTER_CHILDREN = (
         describe=_describe_instance,
         omit=("IsClusterWriter", "DBClusterParameterGroupStatus"),
         declared_by=(DeclaredBy("AWS::RDS::DBInstance", keys=lambda record: [record.physical_id.lower()]),),
-        is_implicit=_is_created_by_rds,
+        is_implicit=lambda member, _: bool(_AUTOSCALED_REPLICA.fullmatch(member["DBInstanceIdentifier"])),
+        # RDS creates the members of a Multi-AZ DB cluster (CreateDBCluster reference).
+        is_implied=lambda _, read: read.properties.get("Engine") in ("mysql", "postgres"),
         created_by="CreateDBInstance",
         level=SeverityLevel.HIGH,
         effect="An added instance serves the cluster's data",

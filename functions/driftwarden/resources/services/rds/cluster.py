@@ -12,6 +12,7 @@ from driftwarden.resources.services.rds.common import (
     CLUSTER_ZONES,
     CLUSTERS_BATCH,
     MANAGED_PASSWORD,
+    RESTORE_INPUTS,
     ROLES,
     build_cluster_calls,
     build_subnet_group_type,
@@ -61,6 +62,7 @@ _SERVERLESS_V1: Final = (
 
 DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
+    deploy_inputs=(*RESTORE_INPUTS, "DeleteAutomatedBackups", "SourceRegion"),
     attributes={
         "DBClusterArn": build_arn_template("rds", "cluster:{id}"),
         "DBClusterResourceId": LiveAttribute("DbClusterResourceId"),

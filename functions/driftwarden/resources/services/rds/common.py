@@ -33,8 +33,14 @@ ROLES: Final = Prop(
 MANAGED_PASSWORD: Final = Prop(lambda secret: True if secret else ABSENT, response_path="MasterUserSecret")
 """True if the response includes a Secrets Manager secret for the master password."""
 
-RESTORE_OPTION: Final = Prop(unreadable_reason="used only when restoring or cloning the database")
-DEPLOY_OPTION: Final = Prop(unreadable_reason="a deploy-time option that AWS does not store")
+RESTORE_INPUTS: Final = (
+    "RestoreToTime",
+    "RestoreType",
+    "SnapshotIdentifier",
+    "SourceDBClusterIdentifier",
+    "UseLatestRestorableTime",
+)
+"""The properties that restore or clone a cluster."""
 
 
 def build_tags_call(arn_path: str, not_found_codes: tuple[str, ...], cached_path: str = "") -> Call:

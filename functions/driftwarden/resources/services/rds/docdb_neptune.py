@@ -13,6 +13,7 @@ from driftwarden.resources.services.rds.common import (
     CLUSTERS_BATCH,
     INSTANCE_NOT_FOUND,
     INSTANCES_BATCH,
+    RESTORE_INPUTS,
     build_cluster_calls,
     build_instance_calls,
     build_tag_writes,
@@ -101,6 +102,7 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
         name=name,
         service=service,
         not_found_codes=INSTANCE_NOT_FOUND,
+        deploy_inputs=("AllowMajorVersionUpgrade", "CertificateRotationRestart", "DBSnapshotIdentifier"),
         calls=build_instance_calls(),
         batches=(
             INSTANCES_BATCH,
@@ -129,6 +131,7 @@ def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) 
         restore="rds:RestoreDBClusterFromSnapshot, if a snapshot exists",
         service=service,
         not_found_codes=CLUSTER_NOT_FOUND,
+        deploy_inputs=(*RESTORE_INPUTS, "RotateMasterUserPassword"),
         calls=build_cluster_calls(),
         uncaptured=("AssociatedRoles", "EnableCloudwatchLogsExports"),
         batches=(

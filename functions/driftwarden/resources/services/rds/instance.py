@@ -12,7 +12,6 @@ from driftwarden.resources.services.rds.common import (
     INSTANCE_NOT_FOUND,
     INSTANCES_BATCH,
     MANAGED_PASSWORD,
-    RESTORE_OPTION,
     ROLES,
     build_instance_calls,
     build_tag_writes,
@@ -108,7 +107,7 @@ _PROPERTIES: Final = {
         response_path="DBInstanceAutomatedBackupsReplications",
     ),
     "AutomaticBackupReplicationRetentionPeriod": Prop(
-        unreadable_reason="returned only in the backup's destination region", partly_compared=True
+        unreadable_reason="returned only in the backup's destination region"
     ),
     "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=BUG_REPORT),
     "BackupRetentionPeriod": Prop(write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
@@ -124,7 +123,6 @@ _PROPERTIES: Final = {
     "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
     "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
     "DBClusterIdentifier": Prop(),
-    "DBClusterSnapshotIdentifier": RESTORE_OPTION,
     "DBInstanceClass": Prop(
         write=_MODIFY_IMMEDIATELY,
         refuse=RevertWarning("an instance needs a class", becomes_empty),
@@ -251,6 +249,17 @@ _PROPERTIES: Final = {
 
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
+    deploy_inputs=(
+        "AllowMajorVersionUpgrade",
+        "ApplyImmediately",
+        "CertificateRotationRestart",
+        "DBClusterSnapshotIdentifier",
+        "DBSnapshotIdentifier",
+        "DeleteAutomatedBackups",
+        "RestoreTime",
+        "SourceRegion",
+        "UseLatestRestorableTime",
+    ),
     attributes={
         "DBInstanceArn": build_arn_template("rds", "db:{id}"),
         "DbiResourceId": LiveAttribute("DbiResourceId"),

@@ -120,8 +120,8 @@ HOSTED_ZONE_CHILDREN = (
                 )
                 for zone in ("HostedZoneId", "HostedZoneName")
             ),
-            DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation),
-            DeclaredBy("AWS::Amplify::Domain", creates=_is_amplify_record),
+            DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation, is_implied=True),
+            DeclaredBy("AWS::Amplify::Domain", creates=_is_amplify_record, is_implied=True),
         ),
         is_implicit=_is_implicit,
         created_by="ChangeResourceRecordSets",

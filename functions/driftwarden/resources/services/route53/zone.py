@@ -20,7 +20,6 @@ from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressa
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     DOMAIN_NAMES,
-    NOT_IN_RESPONSE,
     RECORDED,
     SCHEMA_DESCRIPTION,
 )
@@ -311,6 +310,7 @@ def _build_record_id(record: DeployedResource) -> str:
 
 RECORD_SET = ResourceType(
     name="AWS::Route53::RecordSet",
+    deploy_inputs=("Comment", "HostedZoneName"),
     reader_id=_build_record_id,
     located_by=("HostedZoneName", "Name", "SetIdentifier", "Type"),
     console_page="route53/v2/hostedzones#ListRecordSets/{props.HostedZoneId}",
@@ -356,10 +356,8 @@ RECORD_SET = ResourceType(
 
 RECORD_SET_GROUP = ResourceType(
     name="AWS::Route53::RecordSetGroup",
+    deploy_inputs=("Comment",),
     properties={
-        "Comment": Prop(
-            unreadable_reason="stored with the change batch, not the records", evidence=NOT_IN_RESPONSE
-        ),
         "RecordSets": Prop(
             kind=ComparisonKind.SET, evidence="ListResourceRecordSets reference: sorted by name"
         ),

@@ -62,6 +62,7 @@ def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
 
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
+    deploy_inputs=("BucketNamePrefix", "BucketNamespace"),
     attributes={
         "Arn": "arn:{partition}:s3:::{id}",
         "DomainName": "{id}.s3.{suffix}",

@@ -275,6 +275,7 @@ _TOPIC_CHILDREN = (
                     "SnsTopicArns",
                     lambda _: [_CHATBOT_ENDPOINT],
                     "Endpoint",
+                    is_implied=True,
                 )
                 for client in ("Slack", "MicrosoftTeams")
             ),

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.unreturned import NOT_RETURNED_REASON, find_unreturned
+from driftwarden.compare.coverage import NOT_RETURNED_REASON, UNSUPPORTED_REASON, WRITE_ONLY_REASON, find_gaps
 from driftwarden.core.model import ResourceState
 from tests.unit.compare.conftest import Diff
 
@@ -19,7 +19,7 @@ def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> di
         properties=declared,
         observed=captured,
     )
-    return {entry.path: entry.reason for entry in find_unreturned(record, live)}
+    return {entry.path: entry.reason for entry in find_gaps(record, live)}
 
 
 @pytest.mark.parametrize("captured", [None, {"DBInstanceIdentifier": "r"}])
@@ -34,7 +34,8 @@ def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
 def test_list_field_is_listed_with_its_index() -> None:
     queries = [{"Id": "a"}, {"Id": "b", "Label": "requests"}]
     declared = {"MetricMathAnomalyDetector": {"MetricDataQueries": queries}}
-    assert list(get_reasons("CloudWatch::AnomalyDetector", declared, {}, declared)) == [
+    live = {"MetricMathAnomalyDetector": {"MetricDataQueries": [{"Id": "a"}, {"Id": "b"}]}}
+    assert list(get_reasons("CloudWatch::AnomalyDetector", declared, live)) == [
         ("MetricMathAnomalyDetector", "MetricDataQueries", 1, "Label")
     ]
 
@@ -46,22 +47,42 @@ def test_property_missing_from_baseline_and_response_is_listed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "declared"),
+    ("kind", "declared", "reasons"),
     [
-        ("RDS::DBInstance", {"MasterUserPassword": "***", "DBSnapshotIdentifier": "s"}),
-        ("Lambda::Function", {"Code": {"S3Bucket": "b", "S3Key": "k"}}),
-        ("SQS::Queue", {"FifoQueue": False, "Tags": [], "DelaySeconds": 0}),
-        ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}),
+        ("RDS::DBInstance", {"MasterUserPassword": "x"}, {("MasterUserPassword",): WRITE_ONLY_REASON}),
+        ("RDS::DBInstance", {"DBSnapshotIdentifier": "s", "ApplyImmediately": True}, {}),
+        ("SQS::Queue", {"FifoQueue": False, "Tags": [], "DelaySeconds": 0}, {}),
+        ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}, {("CidrBlock",): NOT_RETURNED_REASON}),
+        ("SQS::Queue", {"NextYearsFlag": False}, {("NextYearsFlag",): UNSUPPORTED_REASON}),
     ],
 )
-def test_write_only_and_empty_properties_are_not_listed(kind: str, declared: Any) -> None:
-    assert get_reasons(kind, declared, {"Name": "n"}, {"Name": "n"}) == {}
+def test_omitted_value_is_a_gap_unless_it_is_an_input_or_unset(
+    kind: str, declared: Any, reasons: Any
+) -> None:
+    assert get_reasons(kind, declared, {"Name": "n"}) == reasons
 
 
-def test_returned_or_observed_property_is_not_listed() -> None:
-    declared = {"DelaySeconds": 5}
-    assert get_reasons("SQS::Queue", declared, {"DelaySeconds": 9}, {}) == {}
-    assert get_reasons("SQS::Queue", declared, {}, {"DelaySeconds": 5}) == {}
+@pytest.mark.parametrize("captured", [None, {"NextYearsLimit": 5}])
+def test_property_that_the_reader_lacks_is_no_drift_even_if_captured(diff: Diff, captured: Any) -> None:
+    declared = {"NextYearsLimit": 5}
+    assert not diff("AWS::SQS::Queue", declared, {}, observed=captured).changes
+    assert get_reasons("SQS::Queue", declared, {}, captured) == {("NextYearsLimit",): UNSUPPORTED_REASON}
+
+
+def test_unknown_field_that_cloud_control_once_returned_can_be_removed(diff: Diff) -> None:
+    declared = {"NextYearsLimit": 5}
+    assert not diff("AWS::Athena::WorkGroup", declared, {}).changes
+    assert diff("AWS::Athena::WorkGroup", declared, {"NextYearsLimit": 6}).changes
+    assert diff("AWS::Athena::WorkGroup", declared, {}, observed=declared).changes
+
+
+def test_unknown_field_is_a_gap_if_only_one_element_lacks_it() -> None:
+    rules = [{"Id": name, "Status": "Enabled", "NextYearsDays": 1} for name in "ab"]
+    declared = {"LifecycleConfiguration": {"Rules": rules}}
+    live = {"LifecycleConfiguration": {"Rules": [rules[0], {"Id": "b", "Status": "Enabled"}]}}
+    assert ("LifecycleConfiguration", "Rules", 1, "NextYearsDays") in get_reasons(
+        "S3::Bucket", declared, live
+    )
 
 
 @pytest.mark.parametrize(("live", "drifted"), [({"Days": 1}, False), ({"Days": 2}, True), (None, True)])

@@ -1,0 +1,194 @@
+"""Account for each declared property: it is compared, is only an input to the deployment, or is a gap.
+
+A value that the read did not return is a gap unless something shows that it was compared.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import takewhile
+from typing import Any, Final, TypeAlias
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.template import is_declared
+from driftwarden.compare.values import is_disabled, is_empty
+from driftwarden.core.findings import Gap
+from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.unknown_values import has_unknown
+from driftwarden.resources.registry import get_declaration
+
+NOT_RETURNED_REASON: Final = "AWS did not return it"
+WRITE_ONLY_REASON: Final = "write-only: the read never returns it"
+UNSUPPORTED_REASON: Final = "this version of Driftwarden cannot read it"
+
+_Values: TypeAlias = Sequence[tuple[Path, Any]]
+"""The declared values at one schema path. There can be several inside a list."""
+
+
+def find_gaps(record: ResourceState, live: Properties, differing: Collection[Path] = ()) -> tuple[Gap, ...]:
+    """Return the declared values, at any depth, that were not compared. The user can clear none of them.
+
+    Args:
+        record: The resource's state.
+        live: Properties read from AWS, in CloudFormation format.
+        differing: The paths of the differences. A value that was reported as removed was compared.
+
+    Returns:
+        The outermost path of each value with the reason, sorted by path. List elements have their indexes.
+    """
+    reasons = {}
+    for prop, path, value in _iter_missing(_get_root(record), [((), record.properties)], [live]):
+        if is_within(prop.pattern, prop.rules.deploy_inputs):
+            continue
+        if reason := _explain_uncovered(record, prop):
+            is_compared = any(is_within(other, [path]) for other in differing)
+        else:
+            outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
+            is_compared = overlaps(outside_lists, differing) or _may_be_omitted(record, prop, value)
+        if not is_compared:
+            reasons[path] = reason or NOT_RETURNED_REASON
+    return tuple(Gap(path=path, reason=reason) for path, reason in sorted(reasons.items(), key=str))
+
+
+def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
+    """Return the declared paths whose values neither the read nor the comparison needs.
+
+    Args:
+        record: The resource's state.
+        live: Properties read from AWS, or {} before the read. AWS returns some write-only values after all.
+    """
+    spec = get_declaration(record.resource_type)
+    expanded = {name for expansion in (spec.expansions if spec else ()) for name in expansion.inputs}
+    return [
+        path
+        for prop, path, value in _iter_missing(_get_root(record), [((), record.properties)], [live])
+        # A reader may put an input in a request, such as the name of the hosted zone of a record.
+        if _explain_uncovered(record, prop)
+        and path[0] not in expanded
+        and not (isinstance(value, str) and prop.pattern in prop.rules.deploy_inputs)
+    ]
+
+
+def _get_root(record: ResourceState) -> PropertyContext:
+    return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+
+
+def _iter_missing(
+    prop: PropertyContext, declared: _Values, live: Sequence[Any]
+) -> Iterator[tuple[PropertyContext, Path, Any]]:
+    """Yield the outermost declared fields that `live` lacks, and the unreadable fields inside them.
+
+    The elements of a list are not paired. A field is missing if fewer live than declared elements have it.
+    """
+    if prop.closed or prop.is_resource_tags or [value for _, value in declared] == live:
+        return
+    if elements := [
+        ((*path, index), item)
+        for path, value in declared
+        if isinstance(value, list)
+        for index, item in enumerate(value)
+        if isinstance(item, Mapping | list)
+    ]:
+        returned = [item for value in live if isinstance(value, list) for item in value]
+        yield from _iter_missing(prop.element, elements, returned)
+    objects = [value for value in live if isinstance(value, Mapping)]
+    if live and not objects:
+        return  # It is returned in another form, such as JSON text, and is compared as a whole.
+    for name, values in _group_fields(declared).items():
+        child = prop.get_child(prop.get_schema_name(name))
+        returned = _list_returned(child, name, objects)
+        is_missing = len(returned) < min(len(values), max(len(objects), 1))
+        is_unreadable = child.never_read_back or child.is_unread or child.is_unknown
+        if is_missing and (is_unreadable or (objects and not all(map(is_disabled, objects)))):
+            yield from ((child, path, value) for path, value in values)
+        if not (is_missing and is_unreadable):
+            yield from _iter_missing(child, values, returned)
+
+
+def _group_fields(declared: _Values) -> Mapping[str, _Values]:
+    fields = defaultdict(list)
+    for path, value in declared:
+        for name, item in value.items() if isinstance(value, Mapping) else ():
+            if item is not None and "{{" not in name:
+                fields[name].append(((*path, name), item))
+    return fields
+
+
+def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Properties]) -> list[Any]:
+    """Return a field's live values, under any of its names. Readers fill in empty write-only values."""
+    alternate = prop.rules.alternates.get(name) if len(prop.pattern) == 1 else None
+    names = (name, str(prop.path[-1]), alternate or name)
+    values = (next((item[key] for key in names if item.get(key) is not None), None) for item in objects)
+    return [value for value in values if value is not None and not (prop.never_read_back and is_empty(value))]
+
+
+def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
+    """Return why the read cannot return a property, or "" if it can or another property stands for it."""
+    if prop.pattern[0] in prop.rules.substitutions.values() or prop.declaration.successor:
+        return ""
+    if prop.never_read_back:
+        return prop.declaration.unreadable_reason or WRITE_ONLY_REASON
+    is_unknown = prop.is_unknown and not is_declared(record.observed, prop.pattern)
+    return UNSUPPORTED_REASON if prop.is_unread or is_unknown else ""
+
+
+def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) -> bool:
+    """Return whether a response without the property shows that it has this value."""
+    declaration = prop.declaration
+    if declaration.successor or declaration.normalize or prop.pattern[0] in prop.rules.substitutions.values():
+        return True
+    # An unknown value is reported as such, and a controller may unset an optional one.
+    is_optional = not (prop.shape.required or prop.create_only or prop.deprecated)
+    is_controlled = is_optional and is_within(prop.pattern, prop.rules.controlled_by)
+    if _is_false_or_empty(value) or has_unknown(value) or is_controlled:
+        return True
+    if isinstance(value, Mapping):
+        fields = (_may_be_omitted(record, prop.get_child(name), item) for name, item in value.items())
+        if is_disabled(value) or all(fields):
+            return True
+    defaults = (
+        prop.get_default(record.properties if len(prop.pattern) == 1 else None),
+        declaration.reset_value,
+    )
+    return stringify_scalar(value) in map(stringify_scalar, defaults)
+
+
+def find_removed(record: ResourceState, live: Properties) -> list[str]:
+    """Return the names of the declared properties that `live` lacks although AWS returns them when set."""
+    root = _get_root(record)
+    return [
+        name
+        for name, value in record.properties.items()
+        if name not in live
+        and name not in root.rules.uncaptured
+        and root.rules.alternates.get(name) not in live
+        and _is_removable(root.get_child(name), value)
+    ]
+
+
+def _is_removable(prop: PropertyContext, value: Any) -> bool:
+    """Return whether the property can be unset, and the reader returns it whenever it is set."""
+    rules = prop.rules
+    if prop.shape.required or _is_false_or_empty(value):
+        return False
+    if prop.name in rules.uncaptured or prop.is_resource_tags or is_policy(try_parse_json(value)):
+        return prop.name in rules.service_readable or not rules.service_readable
+    return prop.name in rules.service_readable and prop.pattern in rules.never_defaulted
+
+
+def is_deeply_empty(value: Any) -> bool:
+    """Return whether a value is None, empty or UNKNOWN, or contains only such values."""
+    if isinstance(value, Mapping):
+        return all(map(is_deeply_empty, value.values()))
+    if isinstance(value, list):
+        return all(map(is_deeply_empty, value))
+    return value is None or value == "" or value is UNKNOWN
+
+
+def _is_false_or_empty(value: Any) -> bool:
+    return value is False or str(value).lower() == "false" or is_deeply_empty(value)

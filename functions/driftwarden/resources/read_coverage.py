@@ -1,0 +1,23 @@
+"""State which paths the read of a resource type covers, from its schema and its declaration."""
+
+from __future__ import annotations
+
+from driftwarden.resources.schema import SchemaPath, TypeSchema
+from driftwarden.resources.spec.types import ResourceType
+
+
+def list_write_only(schema: TypeSchema, reader: ResourceType | None) -> set[SchemaPath]:
+    """Return the schema's write-only paths, except those that a service `reader` returns at least in part."""
+    if reader is None:
+        return set(schema.write_only)
+    declared = [path.split(".") for path, prop in reader.properties.items() if not prop.unreadable_reason]
+    returned = {tuple(path[:length]) for path in declared for length in range(1, len(path) + 1)}
+    return set(schema.write_only) - returned - {(name,) for name in reader.readable_properties}
+
+
+def list_covered(reader: ResourceType | None) -> frozenset[str] | None:
+    """Return the top-level properties that a read can return, or None if it returns a whole model."""
+    if reader is None or (reader.custom_reader and reader.properties):
+        return None
+    renamed = (name for name, prop in reader.properties.items() if prop.alternate)
+    return frozenset((*reader.readable_properties, *renamed, *reader.defined_children))
