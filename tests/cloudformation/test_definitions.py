@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 import yaml
 
+from driftwarden.core.exit_codes import INCOMPLETE, compute_exit_code
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Acceptance, ResourceState, SourceKind, StackRef
@@ -304,6 +305,33 @@ def test_deployments_are_quiet_and_end_an_acceptance(account: Account, gateway: 
     assert account.find_drift() == account.find_drift() == []
 
 
+def test_snapshot_finds_an_edit_at_an_unknown_value_of_a_definition(
+    account: Account, gateway: FakeApiGateway
+) -> None:
+    account.install_driftwarden()
+    gateway.rest_body["paths"]["/orders"]["post"][INTEGRATION]["uri"] = UNKNOWN_VALUE
+    deploy(account, REST, {"Body": gateway.rest_body})
+    assert account.find_drift() == []
+    gateway.rest["paths"]["/orders"]["POST"]["methodIntegration"]["uri"] = FOREIGN_URI
+    assert rate(account.scan()) == {"DefinedMethods.POST:/orders.Integration.Uri": "critical"}
+
+
+def test_definition_that_expires_after_an_edit_causes_no_finding(
+    account: Account, gateway: FakeApiGateway
+) -> None:
+    account.install_driftwarden()
+    untouched = deepcopy(gateway.rest)
+    deploy(account, REST, {"BodyS3Location": upload(account, json.dumps(gateway.rest_body))})
+    assert account.find_drift() == []
+    gateway.rest["paths"]["/orders"]["POST"]["methodIntegration"]["requestTemplates"] = {"a": "b"}
+    assert len(account.find_drift()) == 1
+    gateway.rest, location = untouched, upload(account, json.dumps(gateway.rest_body), "second")
+    deploy(account, REST, {"BodyS3Location": location})
+    assert account.find_drift() == []
+    account.client("s3").delete_object(**location)
+    assert account.find_drift() == account.find_drift() == []
+
+
 def test_acceptance_of_a_method_leaves_the_cdkd_state_alone(
     account: Account, gateway: FakeApiGateway
 ) -> None:
@@ -385,6 +413,22 @@ def test_state_machine_in_s3_is_compared_and_reverted(account: Account, machine:
     assert "on the bucket assets" in account.run("permissions", "Shop").err
 
 
+def test_capture_follows_a_new_object_and_replaces_a_missing_one(account: Account, machine: Machine) -> None:
+    account.install_driftwarden()
+    machine.deploy()
+    assert account.find_drift() == []
+    machine.edit()
+    location = upload(account, machine.TEXT.replace("Seconds: 5", "Seconds: 500"), "second")
+    machine.deploy(Key="second")
+    assert account.find_drift() == []
+    account.client("s3").delete_object(**location)
+    assert account.find_drift() == []
+    machine.states.update_state_machine(
+        stateMachineArn=machine.arn, definition=json.dumps(machine.definition)
+    )
+    assert [path.startswith("It:Definition") for path in account.find_drift()] == [True]
+
+
 def test_state_machine_in_s3_reveals_an_edit_that_cdkd_captured(account: Account, machine: Machine) -> None:
     properties = machine.properties | {"DefinitionS3Location": machine.location}
     scan = deploy_with_cdkd(account, MACHINE, properties, {"Definition": machine.definition}, machine.arn)
@@ -434,6 +478,7 @@ def test_denied_object_is_a_gap_that_a_setting_clears(
     gateway.denied.add("GetObject")
     (report,) = scan_stacks([state], CLIENTS)
     gap = list_gaps(report)["DefinitionS3Location"]
+    assert compute_exit_code([report]) == INCOMPLETE
     assert (rate(report), gap.fixable, 'asset_buckets = ["assets"]' in gap.reason) == ({}, True, True)
 
 
