@@ -149,7 +149,9 @@ class CaptureComparison:
 
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their values are in the stored form."""
-        paths = list(iter_differing_paths(self._expected, self._current, ()))
+        differing = iter_differing_paths(self._expected, self._current, ())
+        # `UnresolvedValueTracker` follows a value that became unknown, as when its S3 object expired.
+        paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
         if not paths:
             return
         expected = live = {**self._current, **(self._result.live or {})}
