@@ -12,7 +12,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source, SuppressionKind
+from driftwarden.core.findings import GapCause, Kind, Source, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path
 from driftwarden.core.property_paths import is_within, overlaps
@@ -31,6 +31,10 @@ _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
     Kind.ADDITION: "This stack does not declare it",
     Kind.TEMPLATE_MISMATCH: "Template mismatch: the live value equals cdkd's capture, but not the template",
+}
+_REASONS_BY_CAUSE: Final = {
+    GapCause.MASKED: "The state has a mask in place of the value",
+    GapCause.UNLISTED: "The children could not be listed",
 }
 _SCHEMA: Final = "the registry schema"
 
@@ -55,7 +59,9 @@ def explain_result(result: ResourceScanResult) -> list[Explanation]:
     """Return the decision about each value of a resource that was scanned with `records_decisions`."""
     found = [_explain_difference(item) for item in result.differences]
     found += (
-        Decision(gap.path, Verdict.NOT_CHECKED, f"{gap.reason or gap.cause.value}.")
+        Decision(
+            gap.path, Verdict.NOT_CHECKED, f"{gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)}."
+        )
         for gap in result.resource.gaps
     )
     settled = [item.path for item in found]
