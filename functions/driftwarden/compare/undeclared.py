@@ -89,7 +89,7 @@ class UndeclaredFinder:
             if key in state:
                 yield from self.find_inside(child, state[key], value)
             elif key in prop.shape.properties:
-                if not _is_renamed_field(prop, state, key):
+                if not is_renamed_field(prop, state, key):
                     yield from self.find_at(child, aws, value)
             elif (
                 not (prop.shape.properties or is_deeply_empty(value))
@@ -170,7 +170,7 @@ class UndeclaredFinder:
         )
 
 
-def _is_renamed_field(prop: PropertyContext, state: Mapping[str, Any], key: str) -> bool:
+def is_renamed_field(prop: PropertyContext, state: Mapping[str, Any], key: str) -> bool:
     """Return whether AWS returns a declared field under the name `key`."""
     for name, value in state.items():
         convert = prop.rules.successors.get((*prop.pattern, name))

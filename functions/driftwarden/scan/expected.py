@@ -28,6 +28,7 @@ from driftwarden.compare.three_way import (
     find_contradictions,
     locate_in_both,
 )
+from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
@@ -60,11 +61,11 @@ class ExpectedState:
             rule = "The live value equals the template; only the value that cdkd captured differs."
             paths = self.record.template_paths
             decisions[:] = (Decision(path, Verdict.EXPLAINED, rule, covers=False) for path in paths)
+        values = self.baseline.values
+        found = find_differences(self.record, values, live, context, decisions, include_foreign=True)
         return [
             replace(item, kind=self.unchanged.get(item.path, item.kind), source=self._get_source(item))
-            for item in find_differences(
-                self.record, self.baseline.values, live, context, decisions, include_foreign=True
-            )
+            for item in add_unsafe_values(found, self.record, values, live, context)
         ]
 
     def _get_source(self, difference: Difference) -> Source:

@@ -97,6 +97,7 @@ _STRICT_VALUES: Final = _compile_words(
     "^authenticate ^(?:deny|drop)_all$ ^private_only$ ^customer_managed ^(?:cse_|d?sse_)?kms ^multi_factor"
 )
 _LAX_VALUES: Final = _compile_words("plaintext ^ftp$ ^aws_pass$ ^internet(?:_facing)?$")
+_UNSAFE_VALUES: Final = _compile_words("plaintext ^ftp$ ^public_read ^everyone$")
 
 _SECURITY_TYPES: Final = """
 AccessAnalyzer::* Backup::* CloudTrail::* Config::* Detective::* FMS::* GuardDuty::* Inspector* Macie::*
@@ -135,6 +136,24 @@ def infer_severity(leaf: LeafChange, resource_type: str) -> Severity | None:
     if _is_resource_switch(names, resource_type) and _is_off(leaf.after) and not _is_off(leaf.before):
         severities.append(_DISABLED)
     return min(severities, key=lambda severity: severity.level.rank, default=None)
+
+
+def infer_unsafe_value(leaf: LeafChange) -> bool:
+    """Return whether the names or values show that leaving a default opens access or ends a protection.
+
+    `leaf.before` is ABSENT if the default is not known. Keywords that are often the default then do not
+    count, such as a `PUBLIC` endpoint or the `PLAINTEXT` type of a variable.
+    """
+    names, keyword = _Names.from_path(leaf.path), _get_keyword(leaf.after)
+    if _UNRELATED.search(names.own) or _FREE_TEXT.search(names.own) or names.own.endswith("_check"):
+        return False
+    if not _is_name(leaf.after):
+        return any(_classify_weakening(names, leaf))
+    if not is_unset(leaf.before) and any(_classify_keywords(leaf)):
+        return True
+    if names.is_switch:
+        return not _is_on(leaf.before) and _PUBLIC_ACCESS in _classify_switch(names.own, is_on=True)
+    return bool(_UNSAFE_VALUES.search(keyword))
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,6 +31,7 @@ JOB_DEFINITION = ResourceType(
         "EcsProperties.TaskProperties.*.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="EcsTaskProperties reference"
         ),
+        "EksProperties.PodProperties.HostNetwork": Prop(default=True, evidence="EksPodProperties reference"),
     },
 )
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 IP_GROUP = ResourceType(
@@ -11,5 +12,12 @@ IP_GROUP = ResourceType(
     properties={"UserRules": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )
 
+DIRECTORY = ResourceType(
+    name="AWS::WorkSpaces::Directory",
+    properties={
+        "WorkspaceCreationProperties": Prop(initial_value=UNKNOWN, evidence=UNDOCUMENTED),
+    },
+)
 
-TYPES = (IP_GROUP,)
+
+TYPES = (DIRECTORY, IP_GROUP)

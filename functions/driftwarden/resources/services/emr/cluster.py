@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from driftwarden.core.model import UNKNOWN
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.emr.instances import (
@@ -251,6 +252,8 @@ CLUSTER = ResourceType(
         "Tags": Prop(tag_list, empty=[], write=_TAGS),
         "VisibleToAllUsers": Prop(
             empty=False,
+            initial_value=UNKNOWN,
+            evidence="RunJobFlow reference: the default depends on how the cluster is created",
             write=_VISIBILITY,
             warn=RevertWarning("only the cluster's creator can manage it", becomes(False)),
         ),

@@ -1,0 +1,155 @@
+"""Find undeclared values that a severity rule calls unsafe. A capture does not excuse them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Final
+
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.controllers import apply_controllers
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import get_property, index_elements, unwrap_pair
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.severity.unsafe import is_unsafe_value
+from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.undeclared import is_renamed_field
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, is_within, overlaps
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.siblings import list_or_empty
+
+_KEYWORD: Final = re.compile(r"[\w:.*/-]{1,32}")
+"""The rules name flags, enum values and address ranges. Longer text is the user's own."""
+
+
+def add_unsafe_values(
+    differences: list[Difference],
+    record: ResourceState,
+    baseline: Properties,
+    live: Properties,
+    context: ComparisonContext,
+) -> list[Difference]:
+    """Return the differences of a resource with its unsafe undeclared values added.
+
+    Leaving an unsafe value that cdkd captured is not drift, so that a revert never restores one.
+    `baseline` and `live` are those of `compare`.
+    """
+    if context.ignore_undeclared:
+        return differences
+    if differences and record.observed is not None:
+        captured = [item.path for item in find_unsafe_values(record, baseline, context)]
+        differences = [
+            item
+            for item in differences
+            if not (is_within(item.path, captured) and _matches_template(record, item, live, context))
+        ]
+    reported = [item.path for item in differences]
+    unsafe = find_unsafe_values(record, live, context)
+    return differences + [item for item in unsafe if not overlaps(item.path, reported)]
+
+
+def find_unsafe_values(record: ResourceState, values: Properties, context: ComparisonContext) -> list[Difference]:
+    """Return the unsafe parts of live or captured values that no template, stack or acceptance explains.
+
+    A value inside a list is reported as the whole list.
+    """
+    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    declared = replace(record, observed=None)
+    if not any(_Finder(declared, record.properties, values, context).find(root, record.properties, values)):
+        return []
+    # A custom resource of the stack may have set the value.
+    declared, template = apply_controllers(declared, mark_unknown_values(record.properties), values, context)
+    accepted = [acceptance.path for acceptance in record.acceptances]
+    found = _Finder(declared, template, values, context).find(root, template, values)
+    return [replace(item, kind=Kind.UNDECLARED) for item in found if not overlaps(item.path, accepted)]
+
+
+def _matches_template(
+    record: ResourceState, difference: Difference, live: Properties, context: ComparisonContext
+) -> bool:
+    path = (difference.parent or difference).path
+    declared = mark_unknown_values(get_value(record.properties, path))
+    differ, prop = ResourceDiffer.from_record(record, {}, context), get_property(record.resource_type, path)
+    return declared is ABSENT or differ.matches_template(prop, declared, get_value(live, path))
+
+
+@dataclass(frozen=True)
+class _Finder:
+    record: ResourceState
+    template: Properties
+    values: Properties
+    context: ComparisonContext
+
+    @cached_property
+    def _differ(self) -> ResourceDiffer:
+        return ResourceDiffer.from_record(self.record, self.template, self.context)
+
+    def find(
+        self, prop: PropertyContext, declared: Any, value: Any, default: Any = ABSENT
+    ) -> Iterator[Difference]:
+        """Yield the unsafe parts of `value` that `declared` omits. `default` is ABSENT if it is not known."""
+        if declared == value or default is UNKNOWN or prop.create_only or prop.read_only:
+            return
+        if isinstance(value, Mapping):
+            if declared is ABSENT or isinstance(declared, Mapping):
+                yield from self._find_in_object(prop, {} if declared is ABSENT else declared, value, default)
+        elif isinstance(value, list) and prop.declared_kind is ComparisonKind.ATTRIBUTES:
+            yield from self._find_in_attributes(prop, declared, value, default)
+        elif isinstance(value, list):
+            if any(self._is_unsafe_element(prop, declared, item, default) for item in value):
+                yield Difference(path=prop.path, expected=declared, live=value)
+        elif declared is ABSENT and self._is_unsafe(prop, prop.pattern, default, value):
+            yield Difference(path=prop.path, live=value)
+
+    def _find_in_object(
+        self, prop: PropertyContext, declared: Properties, value: Properties, default: Any
+    ) -> Iterator[Difference]:
+        for key, item in value.items():
+            is_setting = key in prop.shape.properties and (*prop.pattern, key) not in prop.rules.owned_by
+            if is_setting and (key in declared or not is_renamed_field(prop, declared, key)):
+                child = prop.get_child(key)
+                own = child.get_default(value, self.values)
+                if not child.declaration.has_default and isinstance(default, Mapping):
+                    own = default.get(key, own)
+                elif not (child.has_reliable_default or isinstance(own, list) or own == item):
+                    own = ABSENT  # An uncertain default only excuses a value.
+                yield from self.find(child, declared.get(key, ABSENT), item, own)
+
+    def _find_in_attributes(
+        self, prop: PropertyContext, declared: Any, value: list[Any], default: Any
+    ) -> Iterator[Difference]:
+        own, live, initial = (index_elements(prop, side) for side in (declared, value, default))
+        whole = Difference(path=prop.path, expected=declared, live=value, kind=Kind.UNDECLARED)
+        for key, item in (live or {}).items():
+            start = unwrap_pair((initial or {}).get(key, ABSENT))
+            is_undeclared = own is not None and key not in own
+            if is_undeclared and self._is_unsafe(prop.element, (*prop.pattern, key), start, unwrap_pair(item)):
+                yield Difference(path=(*prop.path, key), live=item, parent=whole)
+
+    def _is_unsafe_element(self, prop: PropertyContext, declared: Any, item: Any, default: Any) -> bool:
+        if item in list_or_empty(default) or not any(self.find(prop.element, ABSENT, item)):
+            return False
+        if declared is ABSENT:
+            return True
+        # An element that matches no declared one is drift.
+        matching = [own for own in list_or_empty(declared) if self._matches(prop.element, own, item)]
+        return bool(matching) and all(any(self.find(prop.element, own, item)) for own in matching)
+
+    def _matches(self, prop: PropertyContext, declared: Any, value: Any) -> bool:
+        return self._differ.matches_template(prop, mark_unknown_values(declared), value)
+
+    def _is_unsafe(self, prop: PropertyContext, path: tuple[str, ...], default: Any, value: Any) -> bool:
+        start = default if isinstance(default, str | int) else ABSENT
+        is_flag = isinstance(value, bool) or (value == 0 and start is not ABSENT)
+        if value == start or not (is_flag or (isinstance(value, str) and _KEYWORD.fullmatch(value))):
+            return False
+        return (
+            is_unsafe_value(self.record.resource_type, path, start, value)
+            and not self._differ.is_aws_managed(prop, ABSENT)
+            and (start is ABSENT or not self._matches(prop, start, value))
+        )
