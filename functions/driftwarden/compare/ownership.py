@@ -10,6 +10,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.context import ComparisonResult
+from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import replace_element
 from driftwarden.compare.foreign_values import check_candidates, check_policy, iter_declarations
@@ -32,7 +33,7 @@ def apply_ownership(
     result: ComparisonResult,
     compare_again: Callable[[Properties, Properties], ComparisonResult],
 ) -> ComparisonResult:
-    """Drop the changes that other stacks declare, and flag those with conflicting or unknown owners.
+    """Drop the changes that other stacks declare, and flag those with unknown owners.
 
     Other stacks are read only if one of them could explain a change. `compare_again` compares a baseline with
     live properties, regardless of other stacks.
@@ -44,10 +45,14 @@ def apply_ownership(
         baseline, own_live = shared.exclude(baseline, own_live)
     if baseline is not differ.baseline or own_live is not live:
         result = compare_again(baseline, own_live)
-    undeclared = [change for change in result.undeclared if not _list_policy_owners(differ, change.live)]
+    changes, undeclared = (
+        [change for change in group if not _find_setting_owners(differ, change, live)]
+        for group in (result.changes, result.undeclared)
+    )
+    undeclared = [change for change in undeclared if not _list_policy_owners(differ, change.live)]
     return replace(
         result,
-        changes=tuple(_annotate(differ, change, own_live, undeclared=False) for change in result.changes),
+        changes=tuple(_annotate(differ, change, own_live, undeclared=False) for change in changes),
         undeclared=tuple(_annotate(differ, change, own_live, undeclared=True) for change in undeclared),
     )
 
@@ -66,7 +71,7 @@ def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResou
             yield other
 
 
-def declares_value(differ: ResourceDiffer, other: ForeignResource, name: str, values: Properties) -> bool:
+def declares_value(differ: ResourceDiffer, other: ResourceState, name: str, values: Properties) -> bool:
     """Return whether another stack declares a given value for the same resource.
 
     Args:
@@ -80,8 +85,10 @@ def declares_value(differ: ResourceDiffer, other: ForeignResource, name: str, va
     )
 
 
-def describe_owners(differ: ResourceDiffer, difference: Difference) -> str:
+def describe_owners(differ: ResourceDiffer, difference: Difference, live: Properties) -> str:
     """Return the names of the other stacks that declare the live value of a difference, or ""."""
+    if others := _find_setting_owners(differ, difference, live):
+        return _format_stacks(other.stack for other in others if isinstance(other, ForeignResource))
     live = replace_element(differ.record.resource_type, {}, difference.path, difference.live)
     owners = [
         ref
@@ -116,8 +123,6 @@ def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bo
 def _annotate(
     differ: ResourceDiffer, change: Difference, live: Properties, *, undeclared: bool
 ) -> Difference:
-    if conflict := _describe_conflict(differ, str(change.path[0]), live):
-        return replace(change, conflicting_stacks=conflict)
     context = differ.context
     if undeclared and is_policy(try_parse_json(change.live)):
         if owners := _list_deployed_owners(differ, change.live):
@@ -125,16 +130,37 @@ def _annotate(
             return replace(change, is_foreign=answer, owner_stack=_format_stacks(o.stack for o in owners))
         answer = check_candidates(context, _list_policy_types(differ), partial(_may_attach_policy, differ))
     elif _is_account_wide(differ):
-        answer = context.other_stacks.check_unread(differ.record.resource_type)
+        may_declare = partial(_may_declare_setting, differ, str(change.path[0]), live)
+        answer = check_candidates(context, [differ.record.resource_type], may_declare)
     else:
         shared = list_shared_properties(differ, [change.path])
         answer = combine_any(item.check_additions(differ.baseline, live) for item in shared)
     return replace(change, is_foreign=answer)
 
 
-def _describe_conflict(differ: ResourceDiffer, name: str, live: Properties) -> str:
-    others = find_duplicate_declarations(differ) if _is_account_wide(differ) else ()
-    return _format_stacks(other.stack for other in others if declares_value(differ, other, name, live))
+def _find_setting_owners(differ: ResourceDiffer, change: Difference, live: Properties) -> list[ResourceState]:
+    """Return the other deployed resources, of any stack, that declare the live value of an account's setting.
+
+    The last one to be deployed wins. For example, the CDK can declare a logging role for each REST API.
+    """
+    name = str(change.path[0])
+    others = (
+        iter_declarations(differ.context, differ.record.resource_type) if _is_account_wide(differ) else ()
+    )
+    return [
+        other
+        for other in others
+        if other.is_deployed.is_yes
+        and not is_hidden(other.properties.get(name))
+        and _may_declare_setting(differ, name, live, other)
+    ]
+
+
+def _may_declare_setting(differ: ResourceDiffer, name: str, live: Properties, other: ResourceState) -> bool:
+    if not isinstance(other, ForeignResource) and other.logical_id == differ.record.logical_id:
+        return False
+    is_set = not is_deeply_empty(live.get(name))
+    return is_set and (is_hidden(other.properties.get(name)) or declares_value(differ, other, name, live))
 
 
 def _is_account_wide(differ: ResourceDiffer) -> bool:

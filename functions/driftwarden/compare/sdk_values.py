@@ -29,6 +29,7 @@ from driftwarden.resources.spec.types import CustomWrite, Prop, Write, as_is
 _READ_OR_REMOVAL: Final = re.compile(
     r"(?:admin|batch)?(?:get|list|describe|delete|remove|untag|detach|revoke|dis)"
 )
+_ADDITION: Final = re.compile(r"add|associate|attach|register")
 _UPDATE: Final = re.compile(r"put|set|update|modify")
 
 
@@ -56,7 +57,37 @@ def apply_sdk_calls(
                 updated = replace_value(updated, path, actual)
             elif actual is not ABSENT and path[0] not in record.properties and _sets_policy(call, value):
                 updated = replace_value(updated, path, try_parse_json(value))
+        for name, sent in _map_additions(call, differ.root):
+            if name not in accepted:
+                updated = _add_elements(differ, name, sent, updated, live)
     return updated
+
+
+def _map_additions(call: SdkCall, root: PropertyContext) -> Iterator[tuple[str, list[Any]]]:
+    """Yield the elements that a call adds to a list property, such as its `VPC` to `VPCs`."""
+    for field, value in call.request.items() if _ADDITION.match(call.operation) else ():
+        names = [field.lower() + suffix for suffix in ("", "s", "list")]
+        for prop in (root.get_child(name) for name in root.shape.properties if name.lower() in names):
+            if not (prop.is_resource_tags or prop.pattern in prop.rules.owned_by or is_deeply_empty(value)):
+                yield prop.name, list_or_empty(value) or [value]
+
+
+def _add_elements(
+    differ: ResourceDiffer, name: str, sent: list[Any], baseline: Properties, live: Properties
+) -> Properties:
+    """Return the baseline with those live elements of a list that a call sent."""
+    prop = differ.root.get_child(name).element
+    expected, actual = list_or_empty(baseline.get(name)), list_or_empty(live.get(name))
+    added = [
+        item
+        for item in actual
+        if any(differ.matches_template(prop, value, item) for value in sent)
+        and not any(differ.matches_template(prop, value, item) for value in expected)
+    ]
+    # The other elements of an undeclared list may be defaults.
+    return (
+        {**baseline, name: expected + added} if added and (name in baseline or added == actual) else baseline
+    )
 
 
 def _updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:

@@ -53,7 +53,7 @@ def find_differences(
             is_skipped = overlaps(item.path, paths) or (
                 context.ignore_undeclared and item.kind is Kind.UNDECLARED
             )
-            if not is_skipped and (owners := describe_owners(differ, item)):
+            if not is_skipped and (owners := describe_owners(differ, item, live)):
                 found.append(
                     replace(
                         item,

@@ -53,7 +53,9 @@ def add_unsafe_values(
     return differences + [item for item in unsafe if not overlaps(item.path, reported)]
 
 
-def find_unsafe_values(record: ResourceState, values: Properties, context: ComparisonContext) -> list[Difference]:
+def find_unsafe_values(
+    record: ResourceState, values: Properties, context: ComparisonContext
+) -> list[Difference]:
     """Return the unsafe parts of live or captured values that no template, stack or acceptance explains.
 
     A value inside a list is reported as the whole list.
@@ -128,7 +130,9 @@ class _Finder:
         for key, item in (live or {}).items():
             start = unwrap_pair((initial or {}).get(key, ABSENT))
             is_undeclared = own is not None and key not in own
-            if is_undeclared and self._is_unsafe(prop.element, (*prop.pattern, key), start, unwrap_pair(item)):
+            if is_undeclared and self._is_unsafe(
+                prop.element, (*prop.pattern, key), start, unwrap_pair(item)
+            ):
                 yield Difference(path=(*prop.path, key), live=item, parent=whole)
 
     def _is_unsafe_element(self, prop: PropertyContext, declared: Any, item: Any, default: Any) -> bool:

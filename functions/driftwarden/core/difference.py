@@ -22,7 +22,6 @@ class Difference:
         parent: For an element, the difference of the whole list, tag map or undeclared map.
         printed_path: The path of its finding. Set with `severity` after all resources are read.
         is_foreign: Whether another stack declares the live value. If yes, `suppression` is set instead.
-        conflicting_stacks: Names the other stacks that declare the live value of an account-wide setting.
         owner_stack: Names another stack that declares the item, but not its live value. No revert writes it.
         hides_values: The values contain another stack's secret, so the finding shows only masks.
     """
@@ -40,7 +39,6 @@ class Difference:
     since: str = ""
     seen_as_drift: bool = False
     is_foreign: Answer = NO
-    conflicting_stacks: str = ""
     owner_stack: str = ""
     hides_values: bool = False
 

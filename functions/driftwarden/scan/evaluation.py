@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING
 from driftwarden.core.difference import Difference
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind, counts_as_drift
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.model import NotComparedCause, Outcome, Path
@@ -88,9 +87,6 @@ class StackEvaluator:
         found = [
             (r.record.logical_id, item) for r in results for item in r.differences if not item.suppression
         ]
-        for name, item in found:
-            if item.conflicting_stacks:
-                yield f"{name}:{format_path(item.printed_path)}: {describe_ownership(item)}"
         unknown = sorted(
             {(item.is_foreign.reason, name) for name, item in found if item.is_foreign.is_unknown}
         )
@@ -142,8 +138,6 @@ def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
 
 def describe_ownership(difference: Difference) -> str:
     """Return how other stacks are involved in a difference, or ""."""
-    if difference.conflicting_stacks:
-        return f"conflict with stack {difference.conflicting_stacks}, which declares the live value"
     # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
     if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
         owner = f"stack {difference.owner_stack}" if difference.owner_stack else "another stack"

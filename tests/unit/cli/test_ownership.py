@@ -228,7 +228,7 @@ def test_ownership_is_checked_again_before_writing(
     assert "5432" in str(parent.read())
 
 
-def test_account_wide_conflict_is_named_and_not_reverted(run: CliRunner) -> None:
+def test_account_wide_setting_is_drift_only_if_no_stack_declares_it(run: CliRunner) -> None:
     gateway, role = boto3.client("apigateway"), f"arn:aws:iam::{ACCOUNT}:role/"
     for stack in ("Shop", "Billing"):
         put_state(
@@ -237,9 +237,13 @@ def test_account_wide_conflict_is_named_and_not_reverted(run: CliRunner) -> None
     gateway.update_account(
         patchOperations=[{"op": "replace", "path": "/cloudwatchRoleArn", "value": f"{role}Billing"}]
     )
-    assert "conflict with stack Billing" in run("drift", "Shop").output
-    assert "stack Billing declares the live value" in run(*REVERT).out
+    assert run("drift", "--all").status == 0
+    run(*REVERT)
     assert gateway.get_account()["cloudwatchRoleArn"] == f"{role}Billing"
+    gateway.update_account(
+        patchOperations=[{"op": "replace", "path": "/cloudwatchRoleArn", "value": f"{role}Stranger"}]
+    )
+    assert run("drift", "Shop").status == 1
 
 
 def test_ignored_undeclared_values_read_no_other_stack(

@@ -26,7 +26,9 @@ def is_unsafe_value(resource_type: str, path: Path, default: Any, value: str | i
             because most are off by default.
         value: The live value.
     """
-    rules = [rule for rule in get_severity_rules(resource_type) if not rule.symmetric and rule.matches_path(path)]
+    rules = [
+        rule for rule in get_severity_rules(resource_type) if not rule.symmetric and rule.matches_path(path)
+    ]
     for rule in (rule for rule in rules if rule.when(default, value)):
         is_specific = not (rule.when(value, default) or rule.when(ABSENT, _ANY_VALUE))
         if is_specific and rule.level.is_at_least(SeverityLevel.HIGH):

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from driftwarden.core.model import Properties
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.types import Prop, ResourceType
 
 
 def _read_no_properties(context: ResourceRead) -> dict[str, Any]:
@@ -20,4 +21,19 @@ WAIT_CONDITION_HANDLE = ResourceType(
 )
 
 
-TYPES = (WAIT_CONDITION_HANDLE,)
+def _get_default_administration_role(live: Properties) -> str:
+    """Return the role of the default name in the account of the live one. No other account is possible."""
+    account = str(live.get("AdministrationRoleARN")).partition(":role/")[0]
+    return f"{account}:role/AWSCloudFormationStackSetAdministrationRole"
+
+
+STACK_SET = ResourceType(
+    name="AWS::CloudFormation::StackSet",
+    evidence="CreateStackSet reference",
+    properties={
+        "AdministrationRoleARN": Prop(initial_value=_get_default_administration_role),
+    },
+)
+
+
+TYPES = (STACK_SET, WAIT_CONDITION_HANDLE)

@@ -4,18 +4,38 @@ from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
+
+_ENUMS = {
+    "DocDbSettings": "NestingLevel",
+    "KafkaSettings": "MessageFormat SecurityProtocol",
+    "KinesisSettings": "MessageFormat",
+    "MicrosoftSqlServerSettings": "SafeguardPolicy TlogAccessMode",
+    "MongoDbSettings": "AuthMechanism AuthType NestingLevel",
+    "MySqlSettings": "TargetDbType",
+    "OracleSettings": "CharLengthSemantics",
+    "PostgreSqlSettings": "DatabaseMode PluginName",
+    "RedisSettings": "AuthType SslSecurityProtocol",
+    "RedshiftSettings": "EncryptionMode",
+    "S3Settings": "CannedAclForObjects CompressionType DataFormat DatePartitionDelimiter "
+    "DatePartitionSequence EncodingType EncryptionMode ParquetVersion",
+}
+"""Enums of the API that the schema has as plain strings. DMS accepts and returns them in either case."""
+_ENUM = Prop(kind=ComparisonKind.CASELESS, evidence=BUG_REPORT)
+_ENDPOINT_PROPERTIES = {
+    **{f"{settings}.{name}": _ENUM for settings, names in _ENUMS.items() for name in names.split()},
+    "EndpointType": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
+    "ExtraConnectionAttributes": Prop(
+        kind=ComparisonKind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
+    ),
+    "S3Settings.EnableStatistics": Prop(initial_value=True, evidence="S3Settings reference"),
+    "SslMode": _ENUM,
+}
 
 ENDPOINT = ResourceType(
     name="AWS::DMS::Endpoint",
-    properties={
-        "EndpointType": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
-        "ExtraConnectionAttributes": Prop(
-            kind=ComparisonKind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
-        ),
-        "S3Settings.EnableStatistics": Prop(initial_value=True, evidence="S3Settings reference"),
-    },
+    properties=dict(sorted(_ENDPOINT_PROPERTIES.items())),
 )
 
 REPLICATION_INSTANCE = ResourceType(

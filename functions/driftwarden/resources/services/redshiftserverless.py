@@ -5,6 +5,7 @@ from __future__ import annotations
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -16,7 +17,8 @@ WORKGROUP = ResourceType(
             evidence="the service returns all parameters, including defaults",
             controlled_by=accept_new_options("ParameterKey"),
             initial_value=UNKNOWN,
-        )
+        ),
+        "Workgroup.Endpoint": Prop(rewritten_reason="the service creates the endpoint", evidence=RECORDED),
     },
     update_handler=UpdateHandler(
         not_resent=("RecoveryPointId", "SnapshotArn", "SnapshotName", "SnapshotOwnerAccount"),

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 HUB = ResourceType(
     name="AWS::SecurityHub::Hub",
     properties={
-        "AutoEnableControls": Prop(initial_value=True, evidence="UpdateSecurityHubConfiguration reference")
+        # The API's default is true, but a hub that CloudFormation creates has false.
+        "AutoEnableControls": Prop(initial_value=UNKNOWN, evidence=RECORDED)
     },
 )
 

@@ -158,6 +158,7 @@ METHOD = ResourceType(
                 f"UpdateIntegration cannot make this change; {RESTORE_BY_HAND}", _needs_new_integration
             ),
         ),
+        "Integration.ConnectionType": Prop(default="INTERNET", evidence="Integration reference"),
         "Integration.IntegrationResponses": Prop(
             kind=ComparisonKind.SET, evidence="Integration reference: a map by status code"
         ),

@@ -94,7 +94,9 @@ INTEGRATION = ResourceType(
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
         "ConnectionId": Prop(write=_INTEGRATION),
-        "ConnectionType": Prop(write=_INTEGRATION),
+        "ConnectionType": Prop(
+            default="INTERNET", write=_INTEGRATION, evidence="CreateIntegration reference"
+        ),
         "ContentHandlingStrategy": Prop(write=_INTEGRATION),
         "CredentialsArn": Prop(write=_INTEGRATION),
         "Description": Prop(write=_INTEGRATION, unset=""),

@@ -22,6 +22,7 @@ from driftwarden.resources.spec.children import (
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
+    number,
     tag_list,
     tag_map,
     to_camel_case,
@@ -258,7 +259,7 @@ GRAPHQL_SCHEMA = ResourceType(
 def _round_expiry(key: Mapping[str, Any]) -> Any:
     """AppSync rounds an expiry down to the hour (AWS AppSync API, CreateApiKey)."""
     expires = key.get("Expires")
-    return int(expires) // 3600 * 3600 if isinstance(expires, int | float) else expires
+    return int(seconds) // 3600 * 3600 if isinstance(seconds := number(expires), int | float) else expires
 
 
 API_KEY = ResourceType(

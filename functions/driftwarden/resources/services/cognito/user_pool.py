@@ -310,7 +310,17 @@ USER_POOL = ParentType(
         "SmsVerificationMessage": ("VerificationMessageTemplate",),
     },
     properties={
-        "AccountRecoverySetting": Prop(empty={}, write=_POOL),
+        "AccountRecoverySetting": Prop(
+            empty={},
+            initial_value={
+                "RecoveryMechanisms": [
+                    {"Priority": 1, "Name": "verified_email"},
+                    {"Priority": 2, "Name": "verified_phone_number"},
+                ]
+            },
+            write=_POOL,
+            evidence=RECORDED,
+        ),
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(
             unreadable_reason="Cognito returns the password policy's validity period instead",

@@ -14,7 +14,7 @@ from driftwarden.resources.services.dynamodb.changes import (
 )
 from driftwarden.resources.services.dynamodb.settings import key_and_projection
 from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import Dependency, follows, only_with
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
@@ -262,7 +262,8 @@ def _raise_units(expected: Any, actual: Any, capacity: Any) -> Any:
     if not (isinstance(expected, Mapping) and isinstance(actual, Mapping)):
         return expected
     raised = dict(expected)
-    for name, units in expected.items():
+    for name, declared in expected.items():
+        units = number(declared)  # A template parameter of type Number is text.
         live, limit = actual.get(name), get_path(capacity, name.replace("UnitsPerSecond", "CapacityUnits"))
         if isinstance(units, int) and isinstance(live, int) and not (isinstance(limit, int) and live > limit):
             raised[name] = max(units, live)

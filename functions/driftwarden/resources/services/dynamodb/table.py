@@ -34,7 +34,7 @@ from driftwarden.resources.services.dynamodb.settings import (
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.converters import json_document, map_items, non_empty, number, pick, tag_list
 from driftwarden.resources.spec.iam_actions import (
     KEY_GRANT,
 )
@@ -61,7 +61,7 @@ def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
     value = declared.get(throughput)
     if throughput == "WarmThroughput":
         units = value.values() if isinstance(value, Mapping) else ()
-        return any(isinstance(unit, int | float) and not isinstance(unit, bool) for unit in units)
+        return any(isinstance(number(unit), int | float) and not isinstance(unit, bool) for unit in units)
     return value is not None
 
 

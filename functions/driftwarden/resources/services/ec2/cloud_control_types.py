@@ -7,6 +7,7 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -105,13 +106,18 @@ VPN_CONNECTION = ResourceType(
 )
 
 
+def _get_default_endpoint_policy(live: Properties) -> dict[str, Any]:
+    """Return the policy that allows everything. Its `Version` depends on the service."""
+    policy = json_document(live.get("PolicyDocument"))
+    version = {"Version": policy["Version"]} if isinstance(policy, Mapping) and "Version" in policy else {}
+    return {**version, "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]}
+
+
 VPC_ENDPOINT = ResourceType(
     name="AWS::EC2::VPCEndpoint",
     properties={
         "PolicyDocument": Prop(
-            initial_value={
-                "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]
-            },
+            initial_value=_get_default_endpoint_policy,
             evidence="Gateway endpoints, default endpoint policy",
         )
     },

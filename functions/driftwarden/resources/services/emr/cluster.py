@@ -6,8 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import UNKNOWN
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.emr.instances import (
     CAPACITIES,
