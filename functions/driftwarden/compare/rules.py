@@ -38,6 +38,7 @@ class TypeRules:
     deploy_inputs: frozenset[SchemaPath]
     covered: frozenset[str] | None
     unread: frozenset[SchemaPath]
+    supplemented: frozenset[str]
     read_only: frozenset[SchemaPath]
     create_only: frozenset[SchemaPath]
     deprecated: frozenset[SchemaPath]
@@ -93,6 +94,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         deploy_inputs=inputs,
         covered=list_covered(reader),
         unread=frozenset(list_unread_paths(type_name) if reader else ()),
+        supplemented=frozenset(spec.supplement.properties if spec and spec.supplement else ()),
         read_only=frozenset(schema.read_only),
         create_only=frozenset(schema.create_only),
         deprecated=frozenset(schema.deprecated),
@@ -335,7 +337,9 @@ class PropertyContext:
         """Whether this is a credential, or is within a property that AWS never returns."""
         # Booleans such as `ManageMasterUserPassword` are not credentials.
         credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
-        return bool(credential) or self._is_within(self.rules.never_read_back)
+        # A supplement returns every field. Only a read without it, such as a capture, lacks the property.
+        is_supplemented = len(self.pattern) > 1 and self.pattern[0] in self.rules.supplemented
+        return bool(credential) or (self._is_within(self.rules.never_read_back) and not is_supplemented)
 
     @property
     def declaration(self) -> Prop:

@@ -162,9 +162,10 @@ def build_read_session_policy(
 
 def list_called_services() -> frozenset[str]:
     """Return the boto3 names of all services that declared types may call."""
+    supplements = (spec.supplement for spec in list_types() if spec.supplement)
     return frozenset(
         request.service or spec.service
-        for spec in (*list_types(), *_iter_child_specs(list_default_types()))
+        for spec in (*list_types(), *supplements, *_iter_child_specs(list_default_types()))
         if spec.service
         for request in _list_requests(spec)
     )
@@ -183,8 +184,8 @@ def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
         spec = find_service_reader(name)
         if spec is not None or should_read(name):
             yield spec or CLOUD_CONTROL_TYPE
-        if spec is None and (declaration := get_declaration(name)) and declaration.writes:
-            yield declaration
+        if spec is None and (declaration := get_declaration(name)):
+            yield from filter(None, (declaration if declaration.writes else None, declaration.supplement))
 
 
 def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:

@@ -29,9 +29,10 @@ def _get_default_administration_role(live: Properties) -> str:
 
 STACK_SET = ResourceType(
     name="AWS::CloudFormation::StackSet",
-    evidence="CreateStackSet reference",
     properties={
-        "AdministrationRoleARN": Prop(initial_value=_get_default_administration_role),
+        "AdministrationRoleARN": Prop(
+            initial_value=_get_default_administration_role, evidence="CreateStackSet reference"
+        ),
     },
 )
 

@@ -3,20 +3,44 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_PARAMETERS = Prop(
+    refuse="Cloud Control cannot read a pipe's parameters; restore them with `aws pipes update-pipe`"
+)
 
 PIPE = ResourceType(
     name="AWS::Pipes::Pipe",
     attributes={"Arn": build_arn_template("pipes", "pipe/{id}")},
+    supplement=ResourceType(
+        name="AWS::Pipes::Pipe",
+        service="pipes",
+        not_found_codes=("NotFoundException",),
+        calls=(Call("DescribePipe", {"Name": "{id}"}),),
+        properties={name: build_object_reader(name) for name in ("SourceParameters", "TargetParameters")},
+    ),
     properties={
-        "SourceParameters.FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "SourceParameters": _PARAMETERS,
+        "SourceParameters.FilterCriteria.Filters": Prop(
+            kind=ComparisonKind.SET,
+            never_defaulted=True,
+            evidence="FilterCriteria reference: an event must match any one filter",
+        ),
+        "SourceParameters.KinesisStreamParameters.StartingPositionTimestamp": Prop(
+            kind=ComparisonKind.INSTANT, evidence="PipeSourceKinesisStreamParameters reference"
+        ),
+        "TargetParameters": _PARAMETERS,
         "TargetParameters.EcsTaskParameters.PlacementConstraints": Prop(
             kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "TargetParameters.EcsTaskParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
+        ),
+        "TargetParameters.InputTemplate": Prop(
+            never_defaulted=True, evidence="PipeTargetParameters reference"
         ),
     },
 )

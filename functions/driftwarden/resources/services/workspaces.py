@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 IP_GROUP = ResourceType(
@@ -15,7 +15,10 @@ IP_GROUP = ResourceType(
 DIRECTORY = ResourceType(
     name="AWS::WorkSpaces::Directory",
     properties={
-        "WorkspaceCreationProperties": Prop(initial_value=UNKNOWN, evidence=UNDOCUMENTED),
+        "WorkspaceCreationProperties": Prop(
+            initial_value=UNKNOWN,
+            evidence="DescribeWorkspaceDirectories reference: every directory has defaults",
+        ),
     },
 )
 

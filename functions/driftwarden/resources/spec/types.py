@@ -253,6 +253,7 @@ class ResourceType:
         update_read_calls: Read calls made only during updates. Scans need no permission for them.
         batches: Requests that read many resources of this type.
         custom_reader: Reads all properties, for types that `calls` cannot describe.
+        supplement: For a type that Cloud Control reads, a reader of properties that are write-only there.
         camel_case_api: Whether request and response fields start with a lower-case letter.
         properties: Declarations by property name or dotted path, sorted.
         deploy_inputs: Dotted paths that only control a deployment or deletion, or address the resource. AWS
@@ -263,7 +264,7 @@ class ResourceType:
         expansions: Replace the properties that define other values indirectly with those values.
         derived_from: For an undeclared property, the properties whose deployment also changes it. What the
             `expansions` define is added.
-        version_counters: Undeclared values that any update by CloudFormation can change, even a rollback.
+        retired_fields: Earlier `non_schema_fields`, which stored snapshots may still contain.
         cdkd_replaces: Properties whose change makes cdkd replace the resource, although the schema does not
             mark them create-only (cdkd 0.284, `analyzer/replacement-rules.ts`).
         reset_whole: Properties in which AWS derives some parts from others, so a deploy resets all parts.
@@ -298,6 +299,7 @@ class ResourceType:
     update_read_calls: tuple[Call, ...] = ()
     batches: tuple[BatchRead, ...] = ()
     custom_reader: Callable[[ResourceRead], Mapping[str, Any]] | None = None
+    supplement: ResourceType | None = None
     camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
     deploy_inputs: tuple[str, ...] = ()
@@ -305,7 +307,7 @@ class ResourceType:
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     expansions: tuple[Expansion, ...] = ()
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    version_counters: tuple[str, ...] = ()
+    retired_fields: tuple[str, ...] = ()
     cdkd_replaces: tuple[str, ...] = ()
     reset_whole: tuple[str, ...] = ()
     to_capture_format: Mapping[str, Callable[[Any, Any], Any]] = field(default_factory=dict)

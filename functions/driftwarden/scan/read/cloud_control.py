@@ -20,6 +20,7 @@ from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.deletion import is_deleted_status, list_status_paths
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 
@@ -36,14 +37,26 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
     That reader also confirms a deletion if the identifier was derived from CloudFormation's id.
     """
     result, record = _get_resource(context), context.record
+    declaration = get_declaration(record.resource_type)
+    if isinstance(result, LiveResource) and declaration and declaration.supplement:
+        extra = _read_with(declaration.supplement, context)
+        return (
+            LiveResource({**result.properties, **extra.properties})
+            if isinstance(extra, LiveResource)
+            else extra
+        )
     is_uncertain = isinstance(result, UnsupportedResource) or (
         result == DeletedResource() and record.source_id
     )
     parent = find_parent_type(record.resource_type) if is_uncertain else None
     if parent is None or parent.fallback_reader is None:
         return result
+    return _read_with(parent.fallback_reader, context)
+
+
+def _read_with(spec: ResourceType, context: ReadContext) -> ReadResult:
     return read_declared_type(
-        ReadContext(parent.fallback_reader, record, context.access, context.siblings, context.properties)
+        ReadContext(spec, context.record, context.access, context.siblings, context.properties)
     )
 
 

@@ -142,7 +142,9 @@ class CaptureComparison:
     ) -> None:
         self._capture, self._record, self._result = capture, record, result
         self._encoder, self._context = encoder, context
-        self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
+        spec = get_declaration(record.resource_type)
+        skipped = {*(record.observed or ()), *(spec.retired_fields if spec else ())}
+        self._stored = {name: value for name, value in capture.items() if name not in skipped}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
         self._expected = self._merge(root, self._stored, self._current, _get_declared(result, record))
@@ -190,7 +192,9 @@ class CaptureComparison:
         """Return the value to expect: the stored one, except where the live one cannot be an edit of it."""
         if stored == live or live is UNKNOWN:
             return stored
-        if self._encoder.restore(stored, live) == live:
+        # A capture of version 0.2.0 lacks the properties of a supplement.
+        is_new = stored is ABSENT and len(prop.path) == 1 and prop.name in prop.rules.supplemented
+        if is_new or self._encoder.restore(stored, live) == live:
             return live
         is_declared = declared is not ABSENT and not is_resolved_alias(declared, live)
         if _is_object_list(declared) and not prop.is_resource_tags:

@@ -123,8 +123,7 @@ class DeploymentChange:
         derived = {name for name, sources in _get_derivations(record).items() if redeclared & set(sources)}
         aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
         spec = get_declaration(record.resource_type)
-        counters = spec.version_counters if spec and old.deployed_at != new.deployed_at else ()
-        self._reset = redeclared.union(derived, aliases, counters)
+        self._reset = redeclared.union(derived, aliases)
         root = get_root_context(record.resource_type)
         self._has_new_settings = not all(root.get_child(name).is_resource_tags for name in redeclared)
         self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}

@@ -53,7 +53,7 @@ RULES: Final = (
         id="B-CODE",
         types="EC2::* AutoScaling::LaunchConfiguration SageMaker::*",
         paths="**.UserData **.ImageId LifecycleConfigName **.LifecycleConfigArns OnCreate OnStart "
-        "DefaultVersion LatestVersion",
+        "DefaultVersion",
         when=is_changed,
         level=SeverityLevel.HIGH,
         reason="instances start with another script or image",

@@ -138,6 +138,8 @@ METHOD = ResourceType(
             write=_AUTHORIZE, unset=[], warn="the accepted token scopes change after the next deployment"
         ),
         "AuthorizationType": Prop(
+            initial_value="NONE",
+            evidence="Method reference: NONE is open access",
             write=_AUTHORIZE,
             warn=RevertWarning("anyone can call the method after the next deployment", becomes("NONE")),
         ),

@@ -79,6 +79,8 @@ ROUTE = ResourceType(
         "AuthorizationScopes": Prop(read=_read_if_authorized("AuthorizationScopes", []), write=_AUTHORIZE),
         "AuthorizationType": Prop(
             empty="NONE",
+            initial_value="NONE",
+            evidence="CreateRoute reference: NONE is open access",
             write=_AUTHORIZE,
             warn=RevertWarning("anyone can call the route", becomes("NONE")),
             refuse=RevertWarning(

@@ -10,7 +10,8 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.supplement import build_object_reader
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 
 EC2_FLEET = ResourceType(
@@ -27,12 +28,41 @@ EC2_FLEET = ResourceType(
 )
 
 
-_VERSIONS = ("DefaultVersion", "LatestVersion")
+_NEVER_DEFAULTED = Prop(never_defaulted=True, evidence="RequestLaunchTemplateData reference")
+_RESTORE_VERSION = (
+    "a launch template version cannot be edited; delete the added version, or copy the last correct one "
+    "with `aws ec2 create-launch-template-version --source-version`"
+)
 
 LAUNCH_TEMPLATE = ResourceType(
     name="AWS::EC2::LaunchTemplate",
+    # An update adds a version and leaves the default one: its handler may not call ModifyLaunchTemplate.
+    # The template therefore describes the latest version.
+    supplement=ResourceType(
+        name="AWS::EC2::LaunchTemplate",
+        service="ec2",
+        not_found_codes=("InvalidLaunchTemplateId.NotFound",),
+        calls=(
+            Call(
+                "DescribeLaunchTemplateVersions",
+                {"LaunchTemplateId": "{id}", "Versions": ["$Latest"]},
+                result_path="LaunchTemplateVersions.0",
+            ),
+        ),
+        properties={
+            "LaunchTemplateData": build_object_reader("LaunchTemplateData"),
+            "VersionDescription": Prop(empty=""),
+        },
+    ),
     properties={
+        "LaunchTemplateData": Prop(refuse=_RESTORE_VERSION),
+        "LaunchTemplateData.IamInstanceProfile": _NEVER_DEFAULTED,
+        "LaunchTemplateData.InstanceMarketOptions.SpotOptions.ValidUntil": Prop(
+            kind=ComparisonKind.INSTANT, evidence="LaunchTemplateSpotMarketOptions reference"
+        ),
+        "LaunchTemplateData.KeyName": _NEVER_DEFAULTED,
         "LaunchTemplateData.LicenseSpecifications": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LaunchTemplateData.NetworkInterfaces.*.Groups": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(
             kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
@@ -46,17 +76,17 @@ LAUNCH_TEMPLATE = ResourceType(
             kind=ComparisonKind.SET,
             evidence="PrivateIpAddressSpecification reference: the primary one is marked",
         ),
-        "LaunchTemplateData.UserData": Prop(
-            never_defaulted=True, evidence="RequestLaunchTemplateData reference"
+        "LaunchTemplateData.SecurityGroupIds": Prop(
+            kind=ComparisonKind.SET, never_defaulted=True, evidence=TERRAFORM
         ),
+        "LaunchTemplateData.SecurityGroups": Prop(
+            kind=ComparisonKind.SET, never_defaulted=True, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.UserData": _NEVER_DEFAULTED,
+        "VersionDescription": Prop(refuse=_RESTORE_VERSION),
     },
-    # Cloud Control does not return `LaunchTemplateData`, so only the version numbers show an edit.
-    non_schema_fields={
-        "DefaultVersion": "model.DefaultVersionNumber",
-        "LatestVersion": "model.LatestVersionNumber",
-    },
-    derived_from=dict.fromkeys(_VERSIONS, ("LaunchTemplateData", "TagSpecifications", "VersionDescription")),
-    version_counters=_VERSIONS,
+    non_schema_fields={"DefaultVersion": "model.DefaultVersionNumber"},
+    retired_fields=("LatestVersion",),
 )
 
 

@@ -89,6 +89,8 @@ ACCESS_KEY = ResourceType(
     ),
     properties={
         "Status": Prop(
+            initial_value="Active",
+            evidence="CreateAccessKey reference",
             response_path="key.Status",
             write=_ACCESS_KEY,
             refuse=RevertWarning(

@@ -1,0 +1,42 @@
+"""Read the properties that are write-only for Cloud Control from a service's API."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.resources.schema import Shape, get_schema
+from driftwarden.resources.spec.converters import iso_time
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Prop
+
+
+def build_object_reader(name: str) -> Prop:
+    """Declare an object that the main response has under the property's name, with the schema's fields.
+
+    A declared field that the response lacks is None. Otherwise an object without fields would look unread.
+    """
+
+    def read(context: ResourceRead) -> Any:
+        schema = get_schema(context.record.resource_type)
+        fields = _to_template(
+            context.get(f"main.{name}", {}), schema.root.get_field(name) if schema else Shape()
+        )
+        declared = context.properties.get(name)
+        return {**dict.fromkeys(declared if isinstance(declared, Mapping) else ()), **fields}
+
+    return Prop(read=read)
+
+
+def _to_template(value: Any, shape: Shape) -> Any:
+    """Give fields the schema's spelling, and drop those that no template can declare."""
+    if isinstance(value, list):
+        return [_to_template(item, shape.element) for item in value]
+    if not (isinstance(value, Mapping) and shape.properties):
+        return iso_time(value)
+    names = {name.lower(): name for name in shape.properties}
+    return {
+        name: _to_template(item, shape.get_field(name))
+        for key, item in value.items()
+        if (name := names.get(key.lower()))
+    }

@@ -1,0 +1,98 @@
+"""Launch template data and pipe parameters, which Cloud Control does not return."""
+
+from __future__ import annotations
+
+import base64
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.remediation.permissions import list_called_services, list_read_actions
+from tests.cloudformation.conftest import STUBS, Account
+
+SECRET = "quince9lantern4maple"
+DATA = {"InstanceType": "t3.micro", "MetadataOptions": {"HttpTokens": "required"}}
+FILTER = {"Filters": [{"Pattern": '{"body": {"kind": ["order"]}}'}]}
+NETWORK = {"Subnets": ["subnet-1"], "AssignPublicIp": "DISABLED"}
+
+
+def encode(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def stub(monkeypatch: pytest.MonkeyPatch, model: dict[str, Any], **responses: Any) -> None:
+    responses["GetResource"] = {"ResourceDescription": {"Properties": json.dumps(model)}}
+    for operation, response in responses.items():
+        monkeypatch.setitem(STUBS, operation, response)
+
+
+def deploy_launch_template(account: Account, monkeypatch: pytest.MonkeyPatch) -> str:
+    response = account.client("ec2").create_launch_template(LaunchTemplateName="web", LaunchTemplateData=DATA)
+    template_id = str(response["LaunchTemplate"]["LaunchTemplateId"])
+    stub(monkeypatch, {"LaunchTemplateId": template_id})
+    account.cfn.deploy(
+        "Shop", {"Hosts": ("AWS::EC2::LaunchTemplate", template_id, {"LaunchTemplateData": DATA})}
+    )
+    assert account.run("drift", "Shop").status == 0
+    return template_id
+
+
+@pytest.mark.parametrize(
+    "data", [{**DATA, "MetadataOptions": {"HttpTokens": "optional"}}, {"InstanceType": "t3.micro"}]
+)
+def test_latest_launch_template_version_is_compared(
+    account: Account, monkeypatch: pytest.MonkeyPatch, data: dict[str, Any]
+) -> None:
+    template_id = deploy_launch_template(account, monkeypatch)
+    account.client("ec2").create_launch_template_version(
+        LaunchTemplateId=template_id, LaunchTemplateData=data
+    )
+
+    result = account.run("drift", "Shop")
+
+    assert result.status == 1
+    assert "IMDSv2 is not required" in result.out
+    assert "--source-version" in account.run("drift", "Shop", "--revert", "-y").output
+
+
+def test_secret_in_added_user_data_is_not_shown(account: Account, monkeypatch: pytest.MonkeyPatch) -> None:
+    template_id = deploy_launch_template(account, monkeypatch)
+    script = encode(f"#!/bin/sh\nexport DB_PASSWORD={SECRET}\n")
+    account.client("ec2").create_launch_template_version(
+        LaunchTemplateId=template_id, LaunchTemplateData={**DATA, "UserData": script}
+    )
+
+    for flags in ((), ("--json",)):
+        output = account.run("drift", "Shop", *flags).output
+        assert "UserData" in output
+        assert SECRET not in output
+        assert script[-24:] not in output
+
+
+def test_pipe_parameters_are_compared(account: Account, monkeypatch: pytest.MonkeyPatch) -> None:
+    task = {"TaskDefinitionArn": "task", "NetworkConfiguration": {"AwsvpcConfiguration": NETWORK}}
+    declared = {
+        "SourceParameters": {"FilterCriteria": FILTER},
+        "TargetParameters": {"EcsTaskParameters": task},
+    }
+    account.cfn.deploy("Shop", {"Orders": ("AWS::Pipes::Pipe", "orders", declared)})
+    live: dict[str, Any] = {
+        "SourceParameters": {"FilterCriteria": FILTER, "SqsQueueParameters": {"BatchSize": 10}},
+        "TargetParameters": {
+            "EcsTaskParameters": {**task, "NetworkConfiguration": {"awsvpcConfiguration": NETWORK}}
+        },
+    }
+    stub(monkeypatch, {"Name": "orders"}, DescribePipe=live)
+    assert account.run("drift", "Shop", "--undeclared", "drift").status == 0
+
+    del live["SourceParameters"]
+
+    assert "SourceParameters.FilterCriteria" in account.run("drift", "Shop").out
+    assert "aws pipes update-pipe" in account.run("drift", "Shop", "--revert", "-y").output
+
+
+def test_supplements_have_permissions_and_service_models() -> None:
+    actions = list_read_actions(["AWS::EC2::LaunchTemplate", "AWS::Pipes::Pipe"])
+    assert {"ec2:DescribeLaunchTemplateVersions", "pipes:DescribePipe"} <= set(actions)
+    assert "pipes" in list_called_services()

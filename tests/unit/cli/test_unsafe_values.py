@@ -1,0 +1,35 @@
+"""Ending the finding for an unsafe value that cdkd captured."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import boto3
+import pytest
+
+from tests.unit.cli.conftest import CliRunner, put_state
+
+FAIL = ("drift", "Shop", "--undeclared", "drift")
+
+
+@pytest.fixture
+def is_public(run: CliRunner) -> Callable[[], bool]:
+    ec2 = boto3.client("ec2")
+    declared = {"VpcId": ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"], "CidrBlock": "10.0.0.0/24"}
+    subnet = ec2.create_subnet(**declared)["Subnet"]["SubnetId"]
+    ec2.modify_subnet_attribute(SubnetId=subnet, MapPublicIpOnLaunch={"Value": True})
+    row = {"physicalId": subnet, "resourceType": "AWS::EC2::Subnet", "properties": declared}
+    put_state("Shop", {"Hosts": {**row, "observedProperties": {**declared, "MapPublicIpOnLaunch": True}}})
+    result = run(*FAIL)
+    assert (result.status, "new instances get public addresses" in result.out) == (1, True)
+    return lambda: ec2.describe_subnets(SubnetIds=[subnet])["Subnets"][0]["MapPublicIpOnLaunch"]
+
+
+def test_acceptance_ends_the_finding(run: CliRunner, is_public: Callable[[], bool]) -> None:
+    run(*FAIL, "--accept", "-y")
+    assert (run(*FAIL).status, is_public()) == (0, True)
+
+
+def test_removal_ends_the_finding(run: CliRunner, is_public: Callable[[], bool]) -> None:
+    output = run(*FAIL, "--revert", "--remove-undeclared", "-y").output
+    assert (run(*FAIL).status, is_public()) == (0, False), output
