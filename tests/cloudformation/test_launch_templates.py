@@ -1,42 +1,60 @@
-"""Versions of a launch template, whose data Cloud Control does not return."""
+"""What only a snapshot shows about a launch template."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 
 import pytest
 
+from driftwarden.core.model import ResourceState
 from tests.cloudformation.conftest import STUBS, Account
+from tests.support.captures import SOURCES, WatchedResource
 
-RESOURCES = {"Hosts": ("AWS::EC2::LaunchTemplate", "lt-1", {"LaunchTemplateData": {"ImageId": "ami-1"}})}
+TYPE = "AWS::EC2::LaunchTemplate"
+DECLARED = {"LaunchTemplateData": {"ImageId": "ami-1"}}
 
 
-@pytest.fixture
-def set_latest(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
-    def set_version(number: int) -> None:
-        model = {"LaunchTemplateId": "lt-1", "DefaultVersionNumber": "1", "LatestVersionNumber": str(number)}
-        monkeypatch.setitem(STUBS, "GetResource", {"ResourceDescription": {"Properties": json.dumps(model)}})
+def test_other_default_version_stays_open_after_an_update(
+    account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def set_versions(default: int, image: str) -> None:
+        model = json.dumps({"LaunchTemplateId": "lt-1", "DefaultVersionNumber": str(default)})
+        versions = [{"LaunchTemplateData": {"ImageId": image}}]
+        monkeypatch.setitem(STUBS, "GetResource", {"ResourceDescription": {"Properties": model}})
+        monkeypatch.setitem(STUBS, "DescribeLaunchTemplateVersions", {"LaunchTemplateVersions": versions})
 
     account.install_driftwarden()
-    account.cfn.deploy("Shop", RESOURCES)
-    set_version(1)
+    account.cfn.deploy("Shop", {"Hosts": (TYPE, "lt-1", DECLARED)})
+    set_versions(1, "ami-1")
     assert account.find_drift() == []
-    return set_version
+    set_versions(2, "ami-1")
+    assert account.find_drift() == ["Hosts:DefaultVersion"]
+    account.cfn.deploy("Shop", {"Hosts": (TYPE, "lt-1", {"LaunchTemplateData": {"ImageId": "ami-2"}})})
+    set_versions(2, "ami-2")
+    assert account.find_drift() == ["Hosts:DefaultVersion"]
 
 
-def test_versions_from_a_rollback_are_quiet(account: Account, set_latest: Callable[[int], None]) -> None:
-    set_latest(3)
-    account.cfn.deploy("Shop", RESOURCES).set_status("UPDATE_ROLLBACK_COMPLETE")
-    assert account.find_drift() == []
-    set_latest(4)
-    assert account.find_drift() == ["Hosts:LatestVersion"]
+def watch(source: str, live: dict[str, object]) -> WatchedResource:
+    record = ResourceState(
+        logical_id="Hosts",
+        resource_type=TYPE,
+        physical_id="lt-1",
+        properties=DECLARED,
+        provisioned_by="cc-api",
+    )
+    resource = WatchedResource(source, record, {})  # cdkd captures only what Cloud Control returns.
+    assert resource.scan(live) == []
+    return resource
 
 
-def test_open_finding_survives_an_update_that_adds_no_version(
-    account: Account, set_latest: Callable[[int], None]
-) -> None:
-    set_latest(2)
-    assert account.find_drift() == ["Hosts:LatestVersion"]
-    account.cfn.deploy("Shop", RESOURCES)
-    assert account.find_drift() == ["Hosts:LatestVersion"]
+@pytest.mark.parametrize("source", SOURCES)
+def test_undeclared_field_of_a_new_version_is_found(source: str) -> None:
+    resource = watch(source, dict(DECLARED))
+    edited = {"LaunchTemplateData": {"ImageId": "ami-1", "InstanceType": "p5.48xlarge"}}
+    assert resource.scan(edited) == ["LaunchTemplateData.InstanceType"]
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_capture_with_a_version_number_instead_of_the_data_is_quiet(source: str) -> None:
+    resource = watch(source, {"LatestVersion": "1"})
+    assert resource.scan({"LaunchTemplateData": {"ImageId": "ami-1", "InstanceType": "t3.micro"}}) == []

@@ -156,10 +156,13 @@ def test_launch_template_version_from_outside_is_open_until(
     ending: str, shop: ShopStack, monkeypatch: pytest.MonkeyPatch, *, captured: bool
 ) -> None:
     model = {"LaunchTemplateId": "lt-1", "DefaultVersionNumber": "1", "LatestVersionNumber": "1"}
+    data = {"ImageId": "ami-1"}
     call = BaseClient._make_api_call
 
     def fake_call(client: Any, operation: str, parameters: Any) -> Any:
         response = {"ResourceDescription": {"Properties": json.dumps(model)}}
+        if operation == "DescribeLaunchTemplateVersions":
+            return {"LaunchTemplateVersions": [{"LaunchTemplateData": data}]}
         return response if operation == "GetResource" else call(client, operation, parameters)
 
     def deploy_image(image: str) -> None:
@@ -177,14 +180,14 @@ def test_launch_template_version_from_outside_is_open_until(
     monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
     deploy_image("ami-1")
     assert get_changes(shop.scan()) == {}
-    model["LatestVersionNumber"] = "2"
+    data["ImageId"] = "ami-9"
     report = shop.scan()
-    assert get_changes(report) == {"Hosts.LatestVersion": ("1", "2")}
+    assert get_changes(report) == {"Hosts.LaunchTemplateData.ImageId": ("ami-1", "ami-9")}
     assert report["findings"][0]["severity"]["level"] == "high"
     if ending == "accept":
         assert drift("--accept", "-y").status == 0
     else:
-        model["LatestVersionNumber"] = "3"
+        data["ImageId"] = "ami-2"
         deploy_image("ami-2")
     assert get_changes(shop.scan()) == {}
 

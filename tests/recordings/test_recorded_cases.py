@@ -257,6 +257,13 @@ def test_children_that_services_create_are_quiet() -> None:
 
 
 @pytest.mark.slow
+def test_first_scans_are_right() -> None:
+    cases, fillers = CORPUS / "open" / "first-scan.jsonl", Path(__file__).with_name("child_fillers.json")
+    *faults, _ = run_scorer(TOOLS / "score_recordings.py", cases, "--fillers", fillers)
+    assert faults == []
+
+
+@pytest.mark.slow
 def test_reverts_send_requests_that_aws_accepts() -> None:
     *faults, summary = run_scorer(TOOLS / "score_reverts.py", CORPUS / "open" / "revert-cases.jsonl")
     right, total = parse_metrics(r"right (\d+) of (\d+)", summary)

@@ -82,7 +82,6 @@ IDENTITY_FIELDS = ("Id", "Name", "Key", "Type")
 
 UNORDERED_LISTS = frozenset(
     {
-        "AlarmActions",  # all actions are invoked
         "AllowedInstanceTypes",  # a filter
         "AvailabilityZones",  # placement options
         "BlockDeviceMappings",  # each names its device

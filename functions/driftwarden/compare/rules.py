@@ -309,17 +309,14 @@ class PropertyContext:
     @cached_property
     def case_insensitive(self) -> bool:
         """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
-        return not self.free and (
-            self.shape.case_insensitive or self.pattern[-2:] in name_rules.HEADER_NAMES or self._lower_cased
-        )
+        is_header = self.pattern[-2:] in name_rules.HEADER_NAMES
+        return not self.free and (self.shape.case_insensitive or is_header or self._lower_cased)
 
     @property
     def _lower_cased(self) -> bool:
         """Whether this is an identifier or time window that a database service stores in lowercase."""
-        return self.rules.lowercases_names and (
-            name_rules.DATABASE_NAME.search(self.name) is not None
-            or name_rules.WINDOW.search(self.name) is not None
-        )
+        patterns = name_rules.DATABASE_NAME, name_rules.WINDOW
+        return self.rules.lowercases_names and any(pattern.search(self.name) for pattern in patterns)
 
     @cached_property
     def read_only(self) -> bool:
@@ -335,9 +332,8 @@ class PropertyContext:
     @cached_property
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
-        # Booleans such as `ManageMasterUserPassword` are not credentials.
+        # Booleans such as `ManageMasterUserPassword` are not credentials. A supplement reads every field.
         credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
-        # A supplement returns every field. Only a read without it, such as a capture, lacks the property.
         is_supplemented = len(self.pattern) > 1 and self.pattern[0] in self.rules.supplemented
         return bool(credential) or (self._is_within(self.rules.never_read_back) and not is_supplemented)
 

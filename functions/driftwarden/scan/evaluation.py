@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from driftwarden.core.difference import Difference
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind, counts_as_drift
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.model import NotComparedCause, Outcome, Path

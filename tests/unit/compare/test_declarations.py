@@ -56,7 +56,8 @@ def test_write_only_properties_are_not_redeclared(resource_type: str) -> None:
     schema = get_schema(resource_type)
     assert spec is not None
     assert schema is not None
-    write_only = {".".join(path) for path in schema.write_only}
+    # For a service reader, the reason is a fact about the service's API, which the schema does not describe.
+    write_only = set() if spec.has_reader else {".".join(path) for path in schema.write_only}
     assert not write_only & {path for path, prop in spec.properties.items() if prop.unreadable_reason}
 
 

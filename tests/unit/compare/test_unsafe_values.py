@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.core.model import ResourceState
+from tests.support.captures import SOURCES, WatchedResource
 
 
 def connect(access: str) -> dict[str, Any]:
@@ -69,6 +71,7 @@ def test_unsafe_value_is_reported_until_it_is_declared_or_corrected(
             "AppRunner::Service",
             {"NetworkConfiguration": {"IngressConfiguration": {"IsPubliclyAccessible": True}}},
         ),
+        ("MSK::Cluster", {"ClientAuthentication": {"Unauthenticated": {"Enabled": True}}}),
         ("Cognito::UserPool", {"MfaConfiguration": "OFF"}),
         ("IAM::AccessKey", {"Status": "Active"}),
         ("Transfer::Server", {"EndpointType": "PUBLIC"}),
@@ -89,3 +92,14 @@ def test_value_that_a_custom_resource_sets_is_quiet() -> None:
     live = {"MapPublicIpOnLaunch": True}
 
     assert list_paths("EC2::Subnet", {}, live, captured=live, physicalId="subnet-1", siblings=siblings) == []
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_snapshot_neither_hides_an_unsafe_value_nor_reports_its_correction(source: str) -> None:
+    record = ResourceState(
+        logical_id="Kafka", resource_type="AWS::MSK::Cluster", physical_id="k", properties=BROKERS
+    )
+    resource = WatchedResource(source, record, connect("SERVICE_PROVIDED_EIPS"))
+
+    assert resource.scan() == resource.scan() == [UNSAFE[0][-1]]
+    assert resource.scan(connect("DISABLED")) == []

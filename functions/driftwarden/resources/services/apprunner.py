@@ -14,6 +14,9 @@ SERVICE = ResourceType(
         "InstanceConfiguration.Memory": Prop(
             kind=ComparisonKind.UNITS, evidence="InstanceConfiguration reference: the pattern of its values"
         ),
+        "NetworkConfiguration.IngressConfiguration.IsPubliclyAccessible": Prop(
+            initial_value=True, evidence="App Runner Developer Guide: a service is public by default"
+        ),
     },
 )
 

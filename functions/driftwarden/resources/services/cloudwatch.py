@@ -15,7 +15,6 @@ from driftwarden.resources.spec.sources import (
     ERROR_MESSAGE,
     LIVE_REVERT,
     TERRAFORM,
-    UNDOCUMENTED,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
@@ -84,7 +83,7 @@ ALARM = ResourceType(
             write=_PUT,
             warn=_ACTIONS_ENABLED,
         ),
-        "AlarmActions": Prop(empty=[], write=_PUT),
+        "AlarmActions": Prop(empty=[], write=_PUT, kind=ComparisonKind.SET, evidence=TERRAFORM),
         "AlarmDescription": Prop(empty="", write=_PUT),
         "AlarmName": Prop(),
         "ComparisonOperator": Prop(write=_PUT),
@@ -133,16 +132,6 @@ ALARM = ResourceType(
     writes=(_PUT, _TAGS),
 )
 
-ANOMALY_DETECTOR = ResourceType(
-    name="AWS::CloudWatch::AnomalyDetector",
-    properties={
-        "MetricMathAnomalyDetector.MetricDataQueries.*.Label": Prop(
-            unreadable_reason="CloudWatch does not return it", evidence=UNDOCUMENTED
-        ),
-    },
-)
-
-
 _ALARM_NAMES: Final = {"AlarmNames": ["{id}"]}
 _ENABLE_ACTIONS = Write(
     "EnableAlarmActions",
@@ -164,6 +153,7 @@ COMPOSITE_ALARM = ResourceType(
     properties={
         "ActionsEnabled": Prop(write=(_ENABLE_ACTIONS, _DISABLE_ACTIONS), warn=_ACTIONS_ENABLED),
         "ActionsSuppressor": Prop(never_defaulted=True, evidence="PutCompositeAlarm reference"),
+        "AlarmActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "InsufficientDataActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "OKActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
@@ -174,14 +164,10 @@ COMPOSITE_ALARM = ResourceType(
 
 LOG_ALARM = ResourceType(
     name="AWS::CloudWatch::LogAlarm",
-    properties={
-        "InsufficientDataActions": Prop(
-            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
-        ),
-        "OKActions": Prop(
-            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
-        ),
-    },
+    properties=dict.fromkeys(
+        ("AlarmActions", "InsufficientDataActions", "OKActions"),
+        Prop(kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"),
+    ),
 )
 
 
@@ -195,4 +181,4 @@ METRIC_STREAM = ResourceType(
 )
 
 
-TYPES = (ALARM, ANOMALY_DETECTOR, COMPOSITE_ALARM, LOG_ALARM, METRIC_STREAM)
+TYPES = (ALARM, COMPOSITE_ALARM, LOG_ALARM, METRIC_STREAM)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 
@@ -12,12 +13,21 @@ def _is_cluster(record: ResourceState, resource: str) -> bool:
     return resource == record.physical_id
 
 
+def _has_no_authentication(live: Properties) -> bool:
+    methods = ("Sasl.Iam", "Sasl.Scram", "Tls")
+    return not any(get_path(live, f"ClientAuthentication.{name}.Enabled") is True for name in methods)
+
+
 CLUSTER = ResourceType(
     name="AWS::MSK::Cluster",
     properties={
         "BrokerNodeGroupInfo.StorageInfo.EBSStorageInfo.VolumeSize": Prop(
             autoscaled_by=scaled_by("kafka:broker-storage:VolumeSize", _is_cluster)
-        )
+        ),
+        "ClientAuthentication.Unauthenticated.Enabled": Prop(
+            initial_value=_has_no_authentication,
+            evidence="Amazon MSK Developer Guide: a cluster needs at least one access control method",
+        ),
     },
 )
 

@@ -28,6 +28,8 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
+_RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
+
 
 def _list_enabled_factors(response: dict[str, Any]) -> list[str]:
     """List the factors in a GetUserPoolMfaConfig response. Only software tokens have an `Enabled` flag."""
@@ -311,15 +313,7 @@ USER_POOL = ParentType(
     },
     properties={
         "AccountRecoverySetting": Prop(
-            empty={},
-            initial_value={
-                "RecoveryMechanisms": [
-                    {"Priority": 1, "Name": "verified_email"},
-                    {"Priority": 2, "Name": "verified_phone_number"},
-                ]
-            },
-            write=_POOL,
-            evidence=RECORDED,
+            empty={}, initial_value={"RecoveryMechanisms": _RECOVERY}, write=_POOL, evidence=RECORDED
         ),
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(

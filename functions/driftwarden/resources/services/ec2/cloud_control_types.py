@@ -62,7 +62,6 @@ LAUNCH_TEMPLATE = ResourceType(
         ),
         "LaunchTemplateData.KeyName": _NEVER_DEFAULTED,
         "LaunchTemplateData.LicenseSpecifications": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.Groups": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(
             kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
@@ -76,12 +75,8 @@ LAUNCH_TEMPLATE = ResourceType(
             kind=ComparisonKind.SET,
             evidence="PrivateIpAddressSpecification reference: the primary one is marked",
         ),
-        "LaunchTemplateData.SecurityGroupIds": Prop(
-            kind=ComparisonKind.SET, never_defaulted=True, evidence=TERRAFORM
-        ),
-        "LaunchTemplateData.SecurityGroups": Prop(
-            kind=ComparisonKind.SET, never_defaulted=True, evidence=TERRAFORM
-        ),
+        "LaunchTemplateData.SecurityGroupIds": _NEVER_DEFAULTED,
+        "LaunchTemplateData.SecurityGroups": _NEVER_DEFAULTED,
         "LaunchTemplateData.UserData": _NEVER_DEFAULTED,
         "VersionDescription": Prop(refuse=_RESTORE_VERSION),
     },

@@ -87,7 +87,6 @@ def _build_instance_props(*paths: str) -> dict[str, Prop]:
     """Declare the properties shared by instance groups and fleet instance types."""
     props = {
         "Configurations": Prop(kind=KeyedList(("Classification",)), evidence="Configuration reference"),
-        "EbsConfiguration.EbsBlockDeviceConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "EbsConfiguration.EbsBlockDeviceConfigs.*.VolumesPerInstance": Prop(
             default=1, evidence="Terraform's aws_emr_cluster: volumes_per_instance"
         ),
