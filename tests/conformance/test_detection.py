@@ -98,7 +98,7 @@ def test_partly_compared_drift_is_in_both_groups(account: Account) -> None:
         (
             "clean refused unresolvedToken notSupported",
             [
-                "2 resources only PARTIALLY compared",
+                "1 resource only PARTIALLY compared",
                 "1 of 3 resources fully checked (2 only partially compared), 1 unsupported",
             ],
         ),

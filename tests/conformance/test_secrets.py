@@ -178,7 +178,7 @@ def test_no_echo_position_has_its_own_group(account: Account) -> None:
     for arguments in ((), ("--accept",), ("--revert",)):
         result = account.drift(*arguments)
         assert (result.status, account.writes) == (0, [])
-        assert "NoEcho" in result.out
+        assert ("NoEcho" if arguments else "not compared") in result.out
         assert "Variables.db" in result.out
         assert "✓" not in result.out
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from botocore.client import BaseClient
-from botocore.exceptions import EndpointConnectionError
+from botocore.exceptions import ClientError, EndpointConnectionError
 
 from tests.handlers.shop_stack import ShopStack, get_changes, shop
 
@@ -141,3 +141,21 @@ def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopSta
     declare(shop, ZipFile="b")
     live.package, live.downloads = pack("b", cfnresponse="anything"), 0
     assert [list_gaps(), list_gaps(), live.downloads] == [['Code."cfnresponse.py"']] * 2 + [1]
+
+
+@pytest.mark.usefixtures("live")
+def test_denied_asset_alerts_until_a_rule_acknowledges_it(
+    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def deny(*_: Any) -> None:
+        raise ClientError({"Error": {"Code": "AccessDenied"}}, "GetObject")
+
+    release(harness, shop, "a")
+    monkeypatch.setattr("driftwarden.scan.code.hash_asset", deny)
+    assert shop.scan()["exitStatus"] == 2
+    (alert,) = harness.alerts()
+    assert "asset_buckets" in json.dumps(alert)
+    rule = '[[ignore]]\nlogical_id = "Worker"\npath = "Code"\nreason = "the bucket is private"\n'
+    harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+    report = shop.scan()
+    assert (report["exitStatus"], "acknowledgedBy" in json.dumps(report)) == (0, True)

@@ -140,10 +140,10 @@ def format_resource(item: Finding | ResourceResult) -> str:
 
 
 def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
-    """Return the gaps that need no action: permanent and acknowledged ones. Unknown values count as one."""
+    """Return the gaps that need no action: permanent and acknowledged ones."""
     gaps = [gap for gap in resource.gaps if gap.acknowledged_by or not gap.fixable]
-    is_unknown = resource.cause is NotComparedCause.UNRESOLVED_TOKEN
-    return [*gaps, Gap(path=(), reason=resource.reason)] if is_unknown else gaps
+    has_unknown_id = resource.cause is NotComparedCause.UNRESOLVED_TOKEN and not gaps
+    return [Gap(path=(), reason=resource.reason)] if has_unknown_id else gaps
 
 
 def format_gap(resource: ResourceResult, gap: Gap) -> str:

@@ -37,10 +37,8 @@ from driftwarden.secrets.digests import digest_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _CODE: Final = ("Code",)
-_PERMANENT_CODES: Final = (
-    ACCESS_DENIED_CODES | NO_SUCH_KEY_CODES | {"NoSuchBucket", "NoSuchVersion", "InvalidObjectState"}
-)
-"""The asset was removed or archived, or its bucket is not among the optional `asset_buckets`."""
+_PERMANENT_CODES: Final = NO_SUCH_KEY_CODES | {"NoSuchBucket", "NoSuchVersion", "InvalidObjectState"}
+"""The asset was removed or archived."""
 _LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
 _SKIPPED_REASON: Final = (
     "CloudFormation adds a file of this name, so only a scanner notices later changes to it"

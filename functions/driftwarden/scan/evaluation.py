@@ -49,8 +49,9 @@ class StackEvaluator:
         resource = result.resource
         if not (result.differences or resource.cause or is_incomplete(resource)):
             return result
-        if resource.cause is None and is_incomplete(resource):
-            reason = "; ".join(f"{format_path(g.path)}: {g.reason}" for g in resource.gaps if g.fixable)
+        if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
+            reasons = (f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable)
+            reason = "; ".join(filter(None, (resource.reason, *reasons)))
             resource = replace(
                 resource, outcome=Outcome.NOT_COMPARED, cause=NotComparedCause.REFUSED, reason=reason
             )

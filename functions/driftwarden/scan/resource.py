@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from driftwarden.aws.denials import (
     format_key_advice,
@@ -47,6 +47,7 @@ from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.definitions import download_definition
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
+from driftwarden.scan.read.unmodeled import list_unmodeled_gaps
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.rotation import rate_rotated_copies
 from driftwarden.scan.snapshots.hashing import to_display_value
@@ -61,8 +62,6 @@ from driftwarden.secrets.findings import mask_path
 from driftwarden.secrets.moved import mask_moved_secrets
 
 log = logging.getLogger(__name__)
-
-_UNMODELED: Final = "the installed botocore cannot read it; a newer boto3 and botocore may"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -304,9 +303,7 @@ class ResourceScanner:
             build_accepted_difference(a, record) for a in expected.acceptances if not overlaps(a.path, paths)
         )
         unread += find_gaps(expected.record, live, [item.path for item in differences])
-        unread += (
-            Gap(path=path, reason=_UNMODELED) for path in sorted(read_context.unmodeled_paths, key=str)
-        )
+        unread += list_unmodeled_gaps(read_context)
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
         withheld = _find_withheld(live, read_context)

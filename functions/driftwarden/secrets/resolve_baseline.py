@@ -200,8 +200,9 @@ class _PropertyResolver:
 
     def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
         self.problems[problem] = None
-        if problem.cause is NotComparedCause.REFUSED:
-            self.gaps[path] = Gap(path=path, reason=problem.reason, fixable=True)
+        if (fixable := problem.cause is NotComparedCause.REFUSED) or path not in self.gaps:
+            reason = problem.reason.removeprefix(f"{format_path(path)}: ")
+            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
 
     def resolve(self, raw: Any, path: Path) -> _ResolvedNode:
         if (
@@ -263,7 +264,7 @@ class _PropertyResolver:
             f"{path[0]} needs a substitution that is missing or masked in the state, so the "
             "document is only partly compared"
         )
-        self.problems[UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason)] = None
+        self._add_problem(UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason), path)
         return True
 
     def _parse_document(self, raw: str, path: Path) -> Any:

@@ -23,7 +23,7 @@ class ResolvedBaseline:
         template_values: Template properties in plaintext, without unknown values. Used to build requests.
         cause: Why some values cannot be compared, if any.
         reason: User-facing explanation of `cause`.
-        gaps: The paths behind `cause` that the user can clear, and the unknown values that cannot drift.
+        gaps: The paths behind `cause`, and the unknown values that cannot drift.
         is_provisional: Whether a value was left unresolved because AWS is not expected to return it.
         masked: The NoEcho paths that exist in the resource.
         display_values: The baseline with references or masks in place of secrets.

@@ -97,6 +97,8 @@ def test_an_unresolvable_reference_is_not_compared_and_not_shown() -> None:
         properties={"MasterUsername": REFERENCE},
         aws={"MasterUsername": "hunter2"},
     )
+    assert "hunter2" not in str(actual)
+    assert [gap["path"] for gap in actual.pop("gaps")] == ["MasterUsername"]
     assert actual == {"id": "case-1", "outcome": "notCompared", "changes": [], "cause": "unresolvedToken"}
 
 

@@ -208,3 +208,11 @@ def test_unreturned_property_prevents_check_mark() -> None:
     assert lines[-1] == (
         "⚠ Shop (eu-west-1): no drift detected — 1 of 2 resources fully checked (1 only partially compared)"
     )
+
+
+def test_nested_stack_is_not_unsupported() -> None:
+    nested = make_resource(
+        logical_id="Child", resource_type="AWS::CloudFormation::Stack", outcome=Outcome.SKIPPED
+    )
+    (line,) = _render(CLEAN, nested)
+    assert line.endswith("no drift detected — 1 resource checked, 1 nested stack reported separately")

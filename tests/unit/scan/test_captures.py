@@ -275,7 +275,7 @@ class TestStoredValues:
         queue.snapshot = queue.snapshot.model_copy(update={"deployment": deployment})
         requested: list[str] = []
 
-        def resolve_all(_: Any, record: ResourceState, __: Any) -> dict[str, Any]:
+        def resolve_all(_: Any, record: ResourceState, *__: Any) -> dict[str, Any]:
             requested.extend(get_record_tokens(record))
             return {}
 

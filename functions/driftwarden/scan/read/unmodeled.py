@@ -10,10 +10,13 @@ from typing import Any
 
 from botocore.model import ListShape, Shape, StructureShape
 
+from driftwarden.compare.coverage import UNSUPPORTED_REASON
+from driftwarden.core.findings import Gap
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.types import Call
 from driftwarden.scan.read.context import ReadContext
+from driftwarden.secrets.aliases import get_property_context
 
 
 def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict[str, Any]:
@@ -31,6 +34,17 @@ def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict
             marked[name] = UNKNOWN
             context.unmodeled_paths.add((name,))
     return marked
+
+
+def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
+    """Yield a gap for each of `context.unmodeled_paths`.
+
+    The locked botocore has every field of the bundled schemas, so an upgrade clears a gap at one of them.
+    """
+    for path in sorted(context.unmodeled_paths, key=str):
+        fixable = not get_property_context(context.spec.name, path).is_unknown
+        reason = "the installed botocore cannot read it; upgrade boto3 and botocore"
+        yield Gap(path=path, reason=reason if fixable else UNSUPPORTED_REASON, fixable=fixable)
 
 
 def _find_response_shape(context: ReadContext, name: str) -> Any:
