@@ -5,8 +5,10 @@ from __future__ import annotations
 import io
 import json
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from types import SimpleNamespace
 from typing import Any
+from uuid import uuid4
 
 import boto3
 import pytest
@@ -23,6 +25,7 @@ from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.state.source import StackSource
+from scan_stack.handler import handler
 from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
 from tests.support.cloudformation import FakeCloudFormation, FakeStack
 
@@ -156,3 +159,30 @@ def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
     monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
     with mock_aws():
         yield Account(FakeCloudFormation(monkeypatch), capsys)
+
+
+@pytest.fixture
+def run_scanner(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[[], list[Any]]:
+    """Install Driftwarden. The returned function invokes the scanner for `Shop`, and returns its alerts."""
+    account.install_driftwarden()
+    sns, inbox = account.client("sns"), account.sqs.create_queue(QueueName="inbox")["QueueUrl"]
+    topic = sns.create_topic(Name="alerts")["TopicArn"]
+    sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=f"arn:aws:sqs:{REGION}:123456789012:inbox")
+    monkeypatch.setenv("REPORTS_BUCKET", "reports")
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    monkeypatch.setenv("ALERTS_TOPIC_ARN", topic)
+    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
+
+    def run() -> list[Any]:
+        context: Any = SimpleNamespace(
+            function_name="scanner",
+            memory_limit_in_mb=128,
+            invoked_function_arn=f"arn:aws:lambda:{REGION}:123456789012:function:scanner",
+            aws_request_id=uuid4().hex,
+            get_remaining_time_in_millis=lambda: 900_000,
+        )
+        handler({"stack": "Shop", "region": REGION, "source": "cloudformation"}, context)
+        messages = account.sqs.receive_message(QueueUrl=inbox, MaxNumberOfMessages=10, VisibilityTimeout=900)
+        return [json.loads(json.loads(item["Body"])["Message"]) for item in messages.get("Messages", ())]
+
+    return run

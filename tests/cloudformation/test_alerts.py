@@ -2,36 +2,50 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
+from collections.abc import Callable
 from typing import Any
 
-import pytest
-
-from scan_stack.handler import handler
 from tests.cloudformation.conftest import REGION, UNKNOWN_VALUE, Account
 
 
+def get_states(account: Account) -> list[str]:
+    return [finding["state"] for finding in account.run("history", "Shop", "--json").reports["findings"]]
+
+
 def test_unknown_value_is_quiet_until_it_is_edited_and_then_resolves(
-    account: Account, monkeypatch: pytest.MonkeyPatch
+    account: Account, run_scanner: Callable[[], Any]
 ) -> None:
-    account.install_driftwarden()
     account.deploy_queue({"VisibilityTimeout": UNKNOWN_VALUE})
-    monkeypatch.setenv("REPORTS_BUCKET", "reports")
-    topic = account.client("sns").create_topic(Name="alerts")["TopicArn"]
-    account.client("sns").subscribe(TopicArn=topic, Protocol="sms", Endpoint="+15555550100")
-    monkeypatch.setenv("ALERTS_TOPIC_ARN", topic)
-    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
-    context: Any = SimpleNamespace(
-        function_name="scanner",
-        memory_limit_in_mb=128,
-        invoked_function_arn=f"arn:aws:lambda:{REGION}:123456789012:function:scanner",
-        get_remaining_time_in_millis=lambda: 900_000,
-    )
     states = []
-    for number, seconds in enumerate((30, 30, 5, 30)):
+    for seconds in (30, 30, 5, 30):
         account.set_timeout(seconds)
-        context.aws_request_id = f"scan-{number}"
-        handler({"stack": "Shop", "region": REGION, "source": "cloudformation"}, context)
-        history = account.run("history", "Shop", "--json").reports
-        states.append([finding["state"] for finding in history["findings"]])
+        run_scanner()
+        states.append(get_states(account))
     assert states == [[], [], ["new"], ["resolved"]]
+
+
+def test_field_in_a_list_element_alerts_once_and_can_be_accepted(
+    account: Account, run_scanner: Callable[[], Any]
+) -> None:
+    events, target = (
+        account.client("events"),
+        {"Id": "jobs", "Arn": f"arn:aws:sqs:{REGION}:123456789012:jobs"},
+    )
+    events.put_rule(Name="nightly", ScheduleExpression="rate(1 day)")
+
+    def scan(**fields: Any) -> tuple[int, list[str]]:
+        events.put_targets(Rule="nightly", Targets=[target | fields])
+        return len(run_scanner()), get_states(account)
+
+    def deploy() -> None:
+        properties = {"ScheduleExpression": "rate(1 day)", "Targets": [target]}
+        account.cfn.deploy("Shop", {"Rule": ("AWS::Events::Rule", "nightly", properties)})
+
+    edit = {"RetryPolicy": {"MaximumRetryAttempts": 0}}
+    deploy()
+    assert (scan(), scan(**edit)) == ((0, []), (1, ["new"]))
+    deploy()
+    assert (scan(**edit), scan()) == ((0, ["persisting"]), (1, ["resolved"]))
+    scan(**edit)
+    assert account.run("drift", "Shop", "--accept", "--yes").status == 0
+    assert scan(**edit)[1] == ["accepted"]
