@@ -1,4 +1,4 @@
-"""Detection of changes to unrecorded properties through snapshots."""
+"""Detection of changes to undeclared properties through snapshots."""
 
 from __future__ import annotations
 

@@ -229,6 +229,12 @@ class TestFieldsThatAppearLater:
         resource.deploy(declared | TAGS, declared | later | TAGS)
         assert resource.scan() == []
 
+    def test_generated_id_may_change_with_a_rollback(self) -> None:
+        rule = {key: value for key, value in TIDY.items() if key != "Id"}
+        bucket = watch("cloudformation", "S3::Bucket", lifecycle(rule), lifecycle(rule | {"Id": "ZmI0"}))
+        bucket.deploy(lifecycle(rule), lifecycle(rule | {"Id": "NWE2"}))
+        assert bucket.scan() == []
+
     def test_new_field_is_watched_once_it_was_seen(self) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS))
         assert rule.scan(targets(JOBS | {"LaunchedToday": "on"})) == []

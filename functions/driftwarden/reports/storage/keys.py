@@ -53,7 +53,7 @@ def build_history_key(stack: StackId) -> str:
 
 
 def build_snapshot_key(stack: StackId) -> str:
-    """Return the key of a stack's snapshot of unrecorded values."""
+    """Return the key of a stack's snapshot."""
     return f"snapshots/{build_stack_path(stack)}.json"
 
 

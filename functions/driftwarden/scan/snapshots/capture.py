@@ -224,10 +224,13 @@ class CaptureComparison:
         return fields
 
     def _is_filled_in(self, parent: PropertyContext, name: str, stored: Any, fields: Properties) -> bool:
-        """Return whether the service, rather than a person, set a field that the capture lacks."""
+        """Return whether the service, rather than a person, set an undeclared field."""
         prop, live = parent.get_child(name), fields.get(name, UNKNOWN)
-        if stored is not ABSENT or live is UNKNOWN:
-            return prop.create_only and is_deeply_empty(stored) and live is not UNKNOWN
+        if live is UNKNOWN:
+            return False
+        if stored is not ABSENT:
+            # S3 generates an id for each rule that has none, whenever the list is written.
+            return (name == "Id" and not parent.is_list) or (prop.create_only and is_deeply_empty(stored))
         if prop.create_only or is_deeply_empty(live) or is_new_field(parent, name, self._record.schema_date):
             return True
         default = prop.get_default(fields, self._result.live)

@@ -124,17 +124,13 @@ class SnapshotDiffer:
         self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
         old, origin = stored.deployment if stored else None, self.scanner.state.origin
-        is_outdated = stored and old and (stored.tool_version != __version__ or not old.captured_by)
-        if stored and old and old.state_etag == origin.etag and not is_outdated:
+        if stored and old and (stored.tool_version != __version__ or not old.captured_by):
+            old = _upgrade(stored, old, encoder.encode(read_capture(result, encoder.record)), encoder.record)
+        if stored and old and old.state_etag == origin.etag:
             return stored, old
-        read = read_capture(result, encoder.record)
-        new = describe_deployment(encoder, origin, read)
-        if stored is None or old is None or (old.identity != new.identity and old.state_etag != origin.etag):
+        new = describe_deployment(encoder, origin, read_capture(result, encoder.record))
+        if stored is None or old is None or old.identity != new.identity:
             return self._create_snapshot(), new
-        if is_outdated:
-            old = _upgrade(stored, old, encoder.encode(read), encoder.record)
-        if old.state_etag == origin.etag:
-            return stored, old
         return stored, DeploymentChange(stored, old, new, encoder).apply(result, self.scanner.context)
 
     def _create_snapshot(self) -> ResourceSnapshot:
@@ -206,16 +202,14 @@ def _upgrade(
     Another version may convert responses differently. Of the values that it read, only open findings and
     unconverted fields are therefore kept.
     """
-    earlier = snapshot.values | (deployment.observed or {})
+    earlier = stored = snapshot.values | (deployment.observed or {})
     if snapshot.tool_version != __version__:
         names = (*(record.observed or ()), *select_reader(record).non_schema_fields)
-        earlier = select_paths(earlier, [*snapshot.changed_paths, *((name,) for name in names)])
+        earlier = select_paths(stored, [*snapshot.changed_paths, *((name,) for name in names)])
     observed = merge_values(read, earlier)
     # Version 0.2.0 omitted what it had reported, so an absent value proves nothing there.
     for path in (*deployment.absorbed_paths, *(snapshot.changed_paths if deployment.captured_by else ())):
-        observed = replace_value(
-            observed, path, get_value(snapshot.values | (deployment.observed or {}), path)
-        )
+        observed = replace_value(observed, path, get_value(stored, path))
     captured_by = deployment.captured_by or ("scanner" if deployment.observed is None else "cdkd")
     return deployment.model_copy(update={"observed": observed, "captured_by": captured_by})
 

@@ -81,7 +81,7 @@ class SnapshotStore:
             diffs = differ.diff_all(results, stored)
             secrets = hashes.update(self._before.secrets if self._before else (), results, lambda: self._key)
         except PublishError as error:
-            self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
+            self.problem = f"undeclared values were not compared with the snapshot: {error}"
             hashes.mask_unchecked(results)
             return results
         hashes.mask_unchecked([result for result, _ in diffs])
@@ -120,7 +120,7 @@ class SnapshotStore:
             self._after = None
             return str(error)
         if self._before is None:
-            return f"{message} Unrecorded values are captured again as they are now."
+            return f"{message} Undeclared values are captured again as they are now."
         return message if self._primary else f"{message} Its backup is used."
 
     def save(self) -> None:
