@@ -132,6 +132,7 @@ def list_rows_below_parity(found: Mapping[str, Counter[str]]) -> dict[str, tuple
     return {row: counts for row, counts in rows.items() if counts[0] < 0.95 * counts[1]}
 
 
+@pytest.mark.slow
 def test_sources_find_the_same_edits() -> None:
     found = count_found(ROOT / "tests" / "unit" / "compare" / "untouched.jsonl")
     assert found["cdkd"].total() > 100
