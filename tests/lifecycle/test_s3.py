@@ -64,7 +64,8 @@ def test_empty_baseline_never_removes_public_access_block(bucket: BucketFixture)
 
 def test_weakening_public_access_block_warns(bucket: BucketFixture) -> None:
     put_access(bucket, BlockPublicPolicy=False)
-    bucket.record_baseline()
+    declared = {"PublicAccessBlockConfiguration": {"BlockPublicPolicy": False}}
+    bucket.sandbox.record("Invoices", "AWS::S3::Bucket", NAME["Bucket"], declared)
     put_access(bucket)
     assert get_warnings(bucket) == [
         "PublicAccessBlockConfiguration: public access that is currently blocked becomes possible"

@@ -111,7 +111,7 @@ def test_no_deprecated_operation_or_field_is_used() -> None:
         modules[key] |= list_names(path.read_text(encoding="utf-8"))
     # This module builds the findings that the sink sends.
     modules[FUNCTIONS / "driftwarden/reports/formats/asff.py"] |= {"securityhub", "BatchImportFindings"}
-    found = set()
+    found: set[str] = set()
     for service in list_required_services() | {"cloudtrail", "iam", "kms"}:
         model = Loader().load_service_model(service, "service-2")
         for names in (names for names in modules.values() if service in names):

@@ -158,7 +158,7 @@ class Clients:
         """Return the regions of the default region's partition in which botocore knows a service."""
         partition = self.retrying_client(service).meta.partition
         with self._lock:
-            return self._session.get_available_regions(service, partition)
+            return list(self._session.get_available_regions(service, partition))
 
     @property
     def region(self) -> str:

@@ -42,7 +42,14 @@ def add_unsafe_values(
     if context.ignore_undeclared:
         return differences
     if differences and record.observed is not None:
-        captured = [item.path for item in find_unsafe_values(record, baseline, context)]
+        # A reader's placeholder for a missing object, such as Block Public Access, shows no one's choice.
+        chosen = {
+            name: value
+            for name, value in baseline.items()
+            if not isinstance(value, Mapping)
+            or value != get_property(record.resource_type, (name,)).declaration.empty
+        }
+        captured = [item.path for item in find_unsafe_values(record, chosen, context)]
         differences = [
             item
             for item in differences
