@@ -270,11 +270,15 @@ class AdditionScan:
         for is_deployed in dict.fromkeys(other.is_deployed for other in others):
             lookup = DeclarationLookup(context, is_deployed)
             answer = is_deployed if is_deployed.is_unknown else HIDDEN_DECLARATION
-            owners = find_declarations(collection, children, parent, lookup, region)
+            owners = (
+                find_declarations(collection, children, parent, lookup, region)
+                if is_deployed.is_unknown
+                else ()
+            )
             for index, is_uncertain in enumerate(
                 find_uncertain(collection, children, parent, lookup, region)
             ):
-                owner = owners[index] if is_deployed.is_unknown else None
+                owner = owners[index] if owners else None
                 if owner or is_uncertain:
                     has_secret = found[index].has_secret or bool(owner and has_masked(owner.properties))
                     found[index] = _Candidate(combine_any([found[index].answer, answer]), has_secret)

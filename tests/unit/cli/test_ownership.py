@@ -524,18 +524,18 @@ def test_deployment_that_declares_one_element_does_not_protect_another(
     assert parent.read() == ["p1"]
 
 
-@pytest.mark.parametrize("kind", ["inline", "bucket"])
+@pytest.mark.parametrize(("kind", "status"), [("inline", "FAILED"), ("bucket", "IN_PROGRESS")])
 @pytest.mark.parametrize("is_waiting", [True, False])
-def test_deployment_leaves_a_finished_declaration_in_force(
-    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, *, is_waiting: bool
+def test_unfinished_deployment_leaves_only_a_finished_declaration_in_force(
+    run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, status: str, *, is_waiting: bool
 ) -> None:
     row, policy, put, _ = create_policy_target(kind)
     put_state("Shop", {"Parent": row})
     put(build_policy())
     pause = build_row("AWS::CloudFormation::WaitCondition", "pause")
     stack = FakeCloudFormation(monkeypatch).deploy_state("Team", {"Policy": policy, "Pause": pause})
-    stack.set_status("UPDATE_IN_PROGRESS")
-    stack.rows["Pause"]["ResourceStatus"] = "CREATE_IN_PROGRESS"
+    stack.set_status(f"UPDATE_{status}")
+    stack.rows["Pause"]["ResourceStatus"] = f"CREATE_{status}"
     stack.template["Resources"]["Policy"]["DependsOn"] = ["Pause"] if is_waiting else []
     assert run("drift", "Shop", "--strict").status == int(is_waiting)
 

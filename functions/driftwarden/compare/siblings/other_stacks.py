@@ -9,7 +9,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial, reduce
-from itertools import filterfalse
 from typing import Any
 
 from driftwarden.compare.absence import is_unset
@@ -40,11 +39,11 @@ from driftwarden.resources.spec.siblings import MatchByField, MatchOne, SiblingL
 
 
 def group_by_stack(
-    context: ComparisonContext, resources: Iterable[ForeignResource]
+    context: ComparisonContext, type_names: Iterable[str]
 ) -> dict[StackRef, ComparisonContext]:
-    """Return a context for each stack of the given resources, with only those resources."""
+    """Return a context for each other stack that has resources of these types, with only those resources."""
     records: defaultdict[StackRef, dict[str, ResourceState]] = defaultdict(dict)
-    for resource in resources:
+    for resource in context.other_stacks.find_by_type(*type_names):
         records[resource.stack][resource.logical_id] = resource
     return {
         ref: replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
@@ -119,18 +118,19 @@ class SharedProperty:
 
     @cached_property
     def _stacks(self) -> dict[StackRef, ComparisonContext]:
-        context = self._differ.context
-        certain = filterfalse(self._is_guessed, context.other_stacks.find_by_type(*self.owner_types))
-        return {
-            ref: stack
-            for ref, stack in group_by_stack(context, certain).items()
-            if len(self._find_declarations(stack)) > self._unconditional_count
-        }
+        stacks = {}
+        for ref, stack in group_by_stack(self._differ.context, self.owner_types).items():
+            if len(declarations := self._find_declarations(stack)) > self._unconditional_count:
+                stacks[ref] = self._drop_guesses(stack) if _has_guess(declarations) else stack
+        return stacks
 
-    def _is_guessed(self, other: ResourceState) -> bool:
-        """Return whether an unknown part of a declaration would match any value."""
-        declarations = self._find_declarations(self._isolate(other)) if is_hidden(other.properties) else ()
-        return any(isinstance(declaration, MatchOne) for declaration in declarations)
+    def _drop_guesses(self, stack: ComparisonContext) -> ComparisonContext:
+        certain = {
+            name: other
+            for name, other in stack.siblings.items()
+            if not _has_guess(self._find_declarations(self._isolate(other)))
+        }
+        return replace(stack, siblings=certain)
 
     def list_owners(self, live: Properties) -> list[StackRef]:
         """Return the other stacks that declare a part of the live value."""
@@ -247,6 +247,11 @@ class SharedProperty:
     def _set(self, properties: Properties, value: Any) -> Properties:
         is_unchanged = self._get(properties) == value
         return properties if is_unchanged else _replace_at(properties, self.prop.pattern, value)
+
+
+def _has_guess(declarations: Iterable[Any]) -> bool:
+    """Return whether an unknown part of a declaration would match any value."""
+    return any(isinstance(declaration, MatchOne) for declaration in declarations)
 
 
 def _iter_possible_properties(properties: Properties, target: str) -> Iterator[Properties]:

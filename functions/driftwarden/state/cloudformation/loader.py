@@ -84,7 +84,7 @@ class StackLoader(Lookups):
         }
 
     def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
-        """Return those of the given resources that the running deployment changed, or may still change.
+        """Return those of the given resources that a running or failed deployment has not settled.
 
         A resource has finished once everything that it refers to has. The others' status does not show
         whether the template has changed them.
@@ -96,9 +96,13 @@ class StackLoader(Lookups):
         waiting = changing
         while waiting := {n for n, words in mentions.items() if n not in changing and words & waiting}:
             changing = changing | waiting
-        started = self._stack.updated_at
-        changing.update(n for n, row in rows.items() if row.get("LastUpdatedTimestamp", started) > started)
-        changing.update(rows.keys() - resources.keys())
+        if self._stack.is_deploying:
+            # It can still roll back what it has changed, and delete what its template lacks.
+            started = self._stack.updated_at
+            changing.update(
+                n for n, row in rows.items() if row.get("LastUpdatedTimestamp", started) > started
+            )
+            changing.update(rows.keys() - resources.keys())
         return {
             name: self.resolver.resolve_resource(name)
             if name in resources

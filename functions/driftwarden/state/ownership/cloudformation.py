@@ -8,6 +8,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import Final
 
+from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import ResourceState, SourceKind, StackRef
 from driftwarden.core.unknown_values import format_unknown
@@ -83,9 +84,18 @@ class CloudFormationDeclarations:
         )
         names = [name for name, kinds in types.items() if kinds & wanted]
         records = loader.load_records(names)
-        for name, record in (loader.load_changing(names) if stack.is_deploying else {}).items():
-            physical_id = record.physical_id if record.source_id else format_unknown(name)
-            records[name] = replace(record, physical_id=physical_id, is_deployed=build_deploying_answer(ref))
+        if stack.is_deploying:
+            for name, record in loader.load_changing(names).items():
+                physical_id = record.physical_id if record.source_id else format_unknown(name)
+                records[name] = replace(
+                    record, physical_id=physical_id, is_deployed=build_deploying_answer(ref)
+                )
+        elif not stack.is_stable:
+            failure = Answer.unknown(f"Stack {stack.name} is {stack.status}.")
+            unreached = loader.load_changing(
+                [name for name, item in records.items() if item.is_deployed.is_yes]
+            )
+            records |= {name: replace(record, is_deployed=failure) for name, record in unreached.items()}
         return StackDeclarations(
             ref=ref,
             revision=entry.revision,
