@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from tests.cloudformation.conftest import REGION, UNKNOWN_VALUE, Account
 
 
@@ -49,3 +51,34 @@ def test_field_in_a_list_element_alerts_once_and_can_be_accepted(
     scan(**edit)
     assert account.run("drift", "Shop", "--accept", "--yes").status == 0
     assert scan(**edit)[1] == ["accepted"]
+
+
+@pytest.mark.parametrize(
+    ("has_hash", "others", "value", "expected"),
+    [
+        (True, {"MODE": "a"}, "Blue7-Harbor", "resolved"),
+        (True, {}, "Blue7-Harbor", "resolved"),
+        (True, {"MODE": "a"}, "Red4-Quarry", "changed"),
+        (False, {"MODE": "a"}, "Red4-Quarry", "unknown"),
+    ],
+)
+def test_deleted_secret_is_resolved_only_by_its_earlier_value(
+    account: Account,
+    run_scanner: Callable[[], Any],
+    others: dict[str, str],
+    value: str,
+    expected: str,
+    *,
+    has_hash: bool,
+) -> None:
+    def scan(**variables: str) -> list[str]:
+        account.client("lambda").update_function_configuration(
+            FunctionName="worker", Environment={"Variables": others | variables}
+        )
+        run_scanner()
+        return get_states(account)
+
+    account.deploy_function(others | {"UPSTREAM": {"Ref": "Value"}}, others, parameters={"Value": "****"})
+    assert not (has_hash and scan(UPSTREAM="Blue7-Harbor"))
+    assert (scan(), scan(UPSTREAM=value)) == (["new"], [expected])
+    assert expected != "unknown" or scan(UPSTREAM=value) == [expected]

@@ -131,6 +131,17 @@ def test_failed_download_does_not_reveal_the_link(shop: ShopStack, live: Any) ->
     assert "tasks.example" not in report
 
 
+def test_failed_download_is_incomplete_and_ends_no_finding(harness: Any, shop: ShopStack, live: Any) -> None:
+    declare(shop, ZipFile="b")
+    assert [*get_changes(shop.scan())] == REPLACED
+    harness.alerts()
+    declare(shop, ZipFile="c")
+    live.reachable = False
+    assert shop.scan()["exitStatus"] == 2
+    (alert,) = (json.loads(envelope["Message"]) for envelope in harness.alerts())
+    assert (alert["closed"], [entry["path"] for entry in alert["unverified"]]) == ([], ["CodeSha256"])
+
+
 def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopStack, live: Any) -> None:
     def list_gaps() -> list[str]:
         resources = shop.scan()["resources"]

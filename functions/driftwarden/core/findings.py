@@ -139,6 +139,7 @@ class ResourceResult:
         lists: The redacted (expected, live) collections whose elements are findings, by path. Only
             `drift --json` needs them, so they are not stored.
         unknown_paths: The paths whose expected value is unknown. Not redacted, and not stored.
+        hashed_paths: Likewise, the unknown and secret paths that the snapshot compares by hash.
     """
 
     logical_id: str
@@ -154,6 +155,7 @@ class ResourceResult:
     potential_severity: SeverityLevel | None = field(default=None, compare=False)
     lists: Mapping[Path, tuple[Redacted, Redacted]] = field(default_factory=dict, compare=False, repr=False)
     unknown_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
+    hashed_paths: tuple[Path, ...] = field(default=(), compare=False, repr=False)
 
     def list_gaps(self, cause: GapCause) -> list[Gap]:
         """Return the gaps with one cause."""

@@ -11,9 +11,10 @@ import zlib
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import NotComparedCause, Outcome, Path, ResourceState
+from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.reports.document import Notice
 from driftwarden.reports.history.evidence import ScanEvidence
@@ -43,7 +44,7 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
         name = resource.logical_id
         if resource.outcome is Outcome.SKIPPED:
             continue
-        if name not in records or _is_temporary(resource):
+        if name not in records or resource.outcome is Outcome.DELETED or is_incomplete(resource):
             after[name] = before.get(name, "")
             continue
         gaps = _index_gaps(resource, records[name])
@@ -59,17 +60,13 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
     )
 
 
-def _is_temporary(resource: ResourceResult) -> bool:
-    is_permanent = resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN)
-    return resource.outcome is Outcome.DELETED or not is_permanent or any(g.fixable for g in resource.gaps)
-
-
 def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
     """Return why paths were not compared, except for those that only a replacement can change."""
     if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
         return {(): resource.reason}
     reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
     reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
+    reasons |= {value.path: value.reason for value in record.unknown_values}
     schema = get_schema(record.resource_type) if reasons else None
     return {
         declared: reason

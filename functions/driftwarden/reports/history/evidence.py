@@ -107,15 +107,16 @@ class ScanEvidence:
         is_read = resource.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)
         if not is_read or (path and any(_hides(gap, path) for gap in resource.gaps)):
             return False
-        if resource.cause is NotComparedCause.READ_FAILED:
-            return bool(resource.list_gaps(GapCause.UNLISTED))
-        is_located = resource.cause is NotComparedCause.UNRESOLVED_TOKEN or any(
-            g.fixable for g in resource.gaps
-        )
+        if resource.cause is NotComparedCause.READ_FAILED and not resource.list_gaps(GapCause.UNLISTED):
+            return False
+        is_located = resource.cause in (
+            NotComparedCause.READ_FAILED,
+            NotComparedCause.UNRESOLVED_TOKEN,
+        ) or any(gap.fixable for gap in resource.gaps)
         if is_located and (record := self.inputs.records.get(logical_id)):
             declared = _get_enclosing_value(record.properties, path)
             return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
-        return resource.cause is None
+        return resource.cause in (None, NotComparedCause.READ_FAILED)
 
     def is_in_scope(self, finding: TrackedFinding) -> bool:
         """Return whether this scan covered an open finding, or confirmed that a closed one is absent."""
@@ -144,6 +145,7 @@ class ScanEvidence:
             accepted=self._digest(repr(accepted)) if accepted else "",
             snapshot=self.document.snapshot_id,
             has_capture=record.observed is not None,
+            has_hash=self._has_hash(logical_id, path),
             ignores_undeclared=self.inputs.ignores_undeclared,
         )
         # The children of a collection share one object.
@@ -184,10 +186,15 @@ class ScanEvidence:
         if self.inputs.lacks_acceptances and finding.expectation and finding.expectation.accepted:
             return False
         is_reported = any(not other.suppression for other in self._find_reported(finding))
-        path, record = parse_path(finding.path), self.inputs.records.get(finding.logical_id)
-        if finding.from_snapshot and record and record.deployed_at and path[0] in record.properties:
+        path, before = parse_path(finding.path), finding.expectation or Expectation()
+        had_hash = before.has_hash and before.snapshot == self.document.snapshot_id
+        if (finding.from_snapshot or had_hash) and self._has_hash(finding.logical_id, path):
             path = ()  # The snapshot compares the declared values that are unknown or masked.
         return not is_reported and self.was_compared(finding.logical_id, path)
+
+    def _has_hash(self, logical_id: str, path: Path) -> bool:
+        resource = self._resources.get(logical_id)
+        return resource is not None and overlaps(path, resource.hashed_paths)
 
     def _compare_expectations(
         self, finding: TrackedFinding, before: Expectation, now: Expectation
@@ -296,7 +303,8 @@ def _hides(gap: Gap, path: Path) -> bool:
     """A field that no read returns is no part of a finding on the list or object around it."""
     if gap.cause is GapCause.UNRETURNED and not gap.fixable:
         return is_within(path, [gap.path])
-    return overlaps(path, [gap.path])
+    is_code = (path, gap.path) == (("CodeSha256",), ("Code",))
+    return overlaps(path, [gap.path]) or (is_code and gap.fixable)
 
 
 def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:

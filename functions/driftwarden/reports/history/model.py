@@ -72,6 +72,7 @@ class Expectation:
         captured: The value that cdkd captured at the path.
         accepted: The acceptances for the path.
         snapshot: The id of the stack's snapshot.
+        has_hash: Whether that snapshot has a hash of the value, because the declared one is unknown.
     """
 
     resource: _Digest = ""
@@ -82,6 +83,7 @@ class Expectation:
     accepted: _Digest = ""
     snapshot: _Digest = ""
     has_capture: bool = False
+    has_hash: bool = False
     ignores_undeclared: bool = False
     key_fields: ClassVar[tuple[str, ...]] = ()
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)

@@ -92,6 +92,7 @@ class SnapshotDiffer:
             capture = compare(result)
         tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner)
         result = replace(result, differences=(*result.differences, *tracker.compare(result)))
+        result = replace(result, resource=replace(result.resource, hashed_paths=tuple(tracker.hashed_paths)))
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
         earlier = stored.deployment if stored else None
         if self.scanner.records_decisions and earlier and earlier.observed:

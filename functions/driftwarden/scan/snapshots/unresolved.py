@@ -32,6 +32,7 @@ class UnresolvedValueTracker:
 
     Attributes:
         entries: The hashes to store after `compare`, by the digest of their path.
+        hashed_paths: The paths that were compared with a hash, or have one for when they return.
     """
 
     def __init__(
@@ -42,6 +43,7 @@ class UnresolvedValueTracker:
         scanner: ResourceScanner,
     ) -> None:
         self.entries: dict[str, UnresolvedSnapshot] = {}
+        self.hashed_paths: list[Path] = []
         self._stored = stored
         self._encoder = encoder
         self._record = encoder.record
@@ -58,10 +60,16 @@ class UnresolvedValueTracker:
             tracked = self._index_unresolved(result, offline.values)
             tracked |= {path: item for path, item in unknown.items() if not overlaps(path, tracked)}
         reported, found = [item.path for item in result.differences], []
+        keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
+        unclaimed = {key: entry for key, entry in self._stored.items() if key not in keys.values()}
         for path, (live, matched) in tracked.items():
-            key = digest_value(result.mask_path(Difference(path=path)))
+            key = keys[path]
             if old := self._stored.get(key):
                 self.entries[key] = old
+            if overlaps(path, reported) and (old or (live is ABSENT and unclaimed)):
+                # The hashes of the values inside a missing object have other keys.
+                self.entries |= unclaimed
+                self.hashed_paths.append(path)
             if live is ABSENT or _has_unknown(live) or overlaps(path, reported):
                 continue
             if old and not self._encoder.may_match(old.expected, matched):
@@ -105,6 +113,7 @@ class UnresolvedValueTracker:
             declaration=declaration,
             deployed_at=self._deployed_at,
         )
+        self.hashed_paths.append(path)
         shown = current if is_secret else live
         is_accepted = any((item.path, item.value) == (path, shown) for item in self._record.acceptances)
         if is_accepted or encoder.may_match(entry.expected, matched):
