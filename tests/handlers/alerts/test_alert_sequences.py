@@ -78,6 +78,7 @@ class AlertMachine(RuleBasedStateMachine):
         reasons: The end reasons that became true since the last healthy scan.
         alerted_levels: Severities alerted since a finding was last called resolved, oldest first.
         shown: Those that the last alert about them showed as drifted.
+        redeployed: Those that were deployed after their acceptance. The template's value would end that.
         flapping: Those whose suppression was announced.
         record_lost: The record of an alert was lost from both the history and the lease. The alert may then
             be outdated, but no finding may be missed or falsely resolved.
@@ -92,6 +93,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.alerted_levels: dict[str, list[str]] = defaultdict(list)
         self.shown: set[str] = set()
         self.flapping: set[str] = set()
+        self.redeployed: set[str] = set()
         self.notices: list[str] = []
         self.record_lost = self.had_rule = self.hid_critical = self.code_is_new = False
         self.healthy_scan()
@@ -112,8 +114,12 @@ class AlertMachine(RuleBasedStateMachine):
     def edit(self, name: str, choice: int, fault: str | None) -> None:
         # Code that is replaced before any scan saw the deployed version cannot be detected.
         if name != "Function" or not self.code_is_new:
-            others = [value for value in VALUES[name] if value != self.expected[name]]
-            self.set_live(name, others[choice % len(others)], fault)
+            avoided = (
+                self.expected[name],
+                self.stack.template.get(name) if name in self.redeployed else None,
+            )
+            if others := [value for value in VALUES[name] if value not in avoided]:
+                self.set_live(name, others[choice % len(others)], fault)
 
     @rule(name=names, fault=st.none() | faults)
     def undo(self, name: str, fault: str | None) -> None:
@@ -142,13 +148,24 @@ class AlertMachine(RuleBasedStateMachine):
         if fault is not None:
             self.scan("", fault)
 
+    def keep_acceptances(self) -> None:
+        """Undo the edits with which the next deploy would look like a rollback of an accepted value."""
+        self.redeployed = {
+            name for name, value in self.stack.template.items() if value != self.expected[name]
+        }
+        for name in self.redeployed:
+            if self.stack.live[name] == self.stack.template[name]:
+                self.undo(name, None)
+
     @rule()
     def deploy_with_recapture(self) -> None:
+        self.keep_acceptances()
         self.stack.deploy()
 
     @rule(name=names, choice=choices, scan_midway=st.booleans())
     def deploy_new_value(self, name: str, choice: int, scan_midway: bool) -> None:
         """Add, change or remove one declared value or element."""
+        self.keep_acceptances()
         value = self.stack.template[name] + 1 if name == "Function" else VALUES[name][choice]
         if value != self.stack.template.get(name):
             self.stack.apply({name: value})
@@ -168,6 +185,7 @@ class AlertMachine(RuleBasedStateMachine):
     @rule(pair=st.sampled_from(NEIGHBOURS), choice=choices, scan_midway=st.booleans())
     def deploy_beside_open_finding(self, pair: tuple[str, str], choice: int, scan_midway: bool) -> None:
         edited, deployed = pair
+        self.keep_acceptances()
         self.edit(edited, 1, None)
         self.healthy_scan()
         before = self.get_tracked(edited)
@@ -199,6 +217,7 @@ class AlertMachine(RuleBasedStateMachine):
     @precondition(lambda self: self.is_drifted("Queue"))
     @rule()
     def remove_queue(self) -> None:
+        self.keep_acceptances()
         del self.stack.template["Queue"]
         self.stack.deploy()
         self.reasons["Queue"].add("removed")
