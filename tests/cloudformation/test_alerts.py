@@ -65,6 +65,7 @@ def test_field_in_a_list_element_alerts_once_and_can_be_accepted(
 def test_deleted_secret_is_resolved_only_by_its_earlier_value(
     account: Account,
     run_scanner: Callable[[], Any],
+    monkeypatch: pytest.MonkeyPatch,
     others: dict[str, str],
     value: str,
     expected: str,
@@ -78,6 +79,7 @@ def test_deleted_secret_is_resolved_only_by_its_earlier_value(
         run_scanner()
         return get_states(account)
 
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", account.client("kms").create_key()["KeyMetadata"]["Arn"])
     account.deploy_function(others | {"UPSTREAM": {"Ref": "Value"}}, others, parameters={"Value": "****"})
     assert not (has_hash and scan(UPSTREAM="Blue7-Harbor"))
     assert (scan(), scan(UPSTREAM=value)) == (["new"], [expected])
