@@ -13,7 +13,14 @@ from typing import Any, Final
 
 import click
 
-from driftwarden.cli.commands.session import FAILED, CommandSession, StackSelection, load_ignore_rules
+from driftwarden.cli.commands.session import (
+    FAILED,
+    CommandSession,
+    StackSelection,
+    find_stack_of_findings,
+    load_ignore_rules,
+    scan_for_findings,
+)
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_help_examples, completion
@@ -38,9 +45,11 @@ from driftwarden.cli.triage import explain, history, index
 from driftwarden.cli.types import types
 from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
 from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.reports.display import format_location
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import Redactor
 from driftwarden.version import __version__
@@ -130,8 +139,8 @@ for command in (init, scan, doctor, predeploy, revert, history, explain, index, 
 @click.option(
     "--only",
     multiple=True,
-    metavar="LOGICAL_ID[:PATH]",
-    help="Scan, accept or revert only this resource or property; may be repeated.",
+    metavar="ID|LOGICAL_ID[:PATH]",
+    help="Scan, accept or revert only this finding, resource or property; may be repeated.",
 )
 @detection_options
 @remediation_options
@@ -191,6 +200,12 @@ def drift(
             presentation=presentation,
         )
     selection = StackSelection(names=stacks, all_stacks=every, region=stack_region)
+    if ids := list(filter(is_finding_id, only)):
+        selection = replace(selection, ref=(ref := find_stack_of_findings(session, ids, selection)))
+        paths = map(format_location, scan_for_findings(session, ref, ids, settings))
+        settings = replace(
+            settings, only=ResourceSelector.parse([*paths, *(t for t in only if t not in ids)])
+        )
     if not (options["accept"] or options["revert"]):
         return detect(session, selection, settings, presentation, ignore_file=ignore_file)
     from driftwarden.cli.commands.remediate import RemediationOptions, remediate_stacks

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 @click.command()
-@click.argument("stack")
+@click.argument("stack", metavar="STACK|ID")
 @stack_region_option
 @reports_option
 @deployment_option
@@ -44,7 +44,7 @@ def history(
     as_json: bool,
     **options: Any,
 ) -> int:
-    """Print a stack's finding history: first seen, occurrences and notifications."""
+    """Print the history of a stack's findings, or of one: first seen, occurrences and notifications."""
     from driftwarden.cli.commands import scanner_data, triage
 
     session = create_session(redactor, options, as_json=as_json)
@@ -53,8 +53,8 @@ def history(
 
 
 @click.command()
-@click.argument("stack")
-@click.argument("logical_id")
+@click.argument("stack", metavar="STACK|ID")
+@click.argument("logical_id", default="")
 @stack_region_option
 @reports_option
 @deployment_option
@@ -72,7 +72,10 @@ def explain(
     who: bool,
     **options: Any,
 ) -> int:
-    """Show one resource's drift, severity, history, next steps and narrowest ignore rules."""
+    """Show one resource's drift, severity, history, next steps and narrowest ignore rules.
+
+    Name a stack and a logical id, or the id of one of the resource's findings.
+    """
     from driftwarden.cli.commands import scanner_data, triage
 
     session = create_session(redactor, options)

@@ -73,6 +73,7 @@ class Finding:
     """One difference with its secrets redacted. A missing side is ABSENT.
 
     Attributes:
+        id: Names the finding in commands (see `finding_ids`). Empty in reports of version 0.2.0.
         path: Unique within the resource, and empty if it was deleted. A list element's ends with its key.
         revertible: False if the expected value is known only from a snapshot, or the resource was deleted.
         since: When the snapshot that supplies the expected value was taken (ISO 8601, UTC).
@@ -81,6 +82,7 @@ class Finding:
         status: Its age and attribution. Set when a scanner publishes the report.
     """
 
+    id: str = field(default="", compare=False)
     logical_id: str
     resource_type: str
     path: RedactedPath = NO_PATH

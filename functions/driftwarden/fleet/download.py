@@ -8,9 +8,9 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import FleetReport, StackRow
-from driftwarden.reports.document import compute_finding_key
 from driftwarden.reports.formats import html
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.latest import load_latest_report

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report import GOOD, LEVELS, FleetReport, StackRow
-from driftwarden.reports.document import compute_finding_key
 
 MAX_ROWS: Final = 2_000
 """Keeps the page responsive in a browser. The JSON report has all rows."""

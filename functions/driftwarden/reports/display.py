@@ -90,6 +90,11 @@ def format_location(finding: Finding) -> str:
     return f"{finding.logical_id}:{format_path(finding.path)}" if finding.path else finding.logical_id
 
 
+def format_id(finding_id: str) -> str:
+    """Format `, id ID` to append to a line, or "" for a finding without an id."""
+    return f", id {finding_id}" if finding_id else ""
+
+
 def format_title(finding: Finding) -> str:
     """Format `Orders:VisibilityTimeout (modified)`."""
     return escape_controls(f"{format_location(finding)} ({finding.kind})")

@@ -3,7 +3,6 @@
 Run this module to regenerate `report.schema.json` from the models.
 """
 
-import hashlib
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -16,6 +15,7 @@ from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import StateNotFound
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.findings import DriftPolicy, Finding, ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
@@ -165,7 +165,7 @@ class ScanReport(VersionedModel):
         return get_identifiers(resource) if resource else {}
 
     def get_key(self, finding: Finding) -> str:
-        """Return the id of one of this stack's findings."""
+        """Return the key of one of this stack's findings."""
         return compute_finding_key(self.stack_id, finding.logical_id, format_path(finding.path))
 
     @property
@@ -200,18 +200,6 @@ class ScanMetadata:
     started: datetime
     scanned_resources: tuple[str, ...] = ()
     scanner: ScannerInfo | None = None
-
-
-def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
-    """Return a finding's id: 32 hexadecimal digits that are the same in every scan, format and sink.
-
-    Args:
-        stack: The finding's account, region and stack.
-        logical_id: The resource. If empty, the id identifies the stack.
-        path: The printed path; empty for the whole resource.
-    """
-    parts = "\0".join((stack.account, stack.region, stack.qualified_name, logical_id, path))
-    return hashlib.sha256(parts.encode("utf-8", "replace")).hexdigest()[:32]
 
 
 def render_schema() -> str:

@@ -33,12 +33,16 @@ class NextStep:
 
 @dataclass(frozen=True, slots=True)
 class StackCommands:
-    """Builds the CLI commands for one stack. `options` select its state and credentials."""
+    """Builds the CLI commands for one stack.
+
+    `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
+    """
 
     ref: StackRef
     options: tuple[str, ...] = ()
     deployment: str = DEFAULT_DEPLOYMENT
     ignores_undeclared: bool = False
+    gate: str = ""
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
@@ -47,7 +51,8 @@ class StackCommands:
         options = list_state_options(ref, document.state, document.account)
         if scanner is None:
             return cls(ref, options)
-        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared)
+        gate = scanner.deployment if scanner.has_gate else ""
+        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate)
 
     def build_explain_step(self, logical_id: str) -> NextStep:
         """Return the step that looks up a resource's changes in CloudTrail."""

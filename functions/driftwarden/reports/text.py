@@ -15,6 +15,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel
 from driftwarden.reports.display import (
     format_gap,
+    format_id,
     format_resource,
     format_rule_ids,
     format_suppressed,
@@ -98,7 +99,9 @@ def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
         f", changed since the snapshot of {finding.since}" if finding.since else "",
     )
     text = f"{severity.level}: {severity.reason} [{format_rule_ids(finding)}] ({finding.kind}{since})"
-    yield StyledLine(f"        {escape_controls(text)}", SEVERITY_STYLES[severity.level])
+    yield StyledLine(
+        f"        {escape_controls(text)}{format_id(finding.id)}", SEVERITY_STYLES[severity.level]
+    )
 
 
 def format_mismatches(report: StackReport) -> Iterator[StyledLine]:

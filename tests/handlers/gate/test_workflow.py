@@ -18,8 +18,8 @@ from driftwarden.core.errors import (
     PlanMismatch,
     UsageError,
 )
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.reports.document import compute_finding_key
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 from tests.support.step_functions import RUN
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
@@ -17,12 +17,14 @@ from driftwarden.core.errors import (
     StateNotFound,
     UsageError,
 )
-from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.finding_ids import find_stack, select_findings
+from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackId, StackRef, StackState
 from driftwarden.core.rule_file import parse_rules
-from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets import Redactor
 from driftwarden.state.selection import suggest_names
 from driftwarden.state.source import StackSource
@@ -57,12 +59,16 @@ class StackSelection:
     names: Sequence[str]
     all_stacks: bool = False
     region: str | None = None
+    ref: StackRef | None = None
+    """The only stack to select, without its nested stacks."""
 
 
 def resolve_stack_refs(
     session: CommandSession, selection: StackSelection, *, nested: bool = True
 ) -> tuple[StackRef, ...]:
     """Resolve a selection to stack references and print the source's warnings."""
+    if selection.ref:
+        return (selection.ref,)
     try:
         refs = session.store.select(
             selection.names, all_stacks=selection.all_stacks, stack_region=selection.region, nested=nested
@@ -72,6 +78,33 @@ def resolve_stack_refs(
     for warning in session.store.warnings:
         session.out.warn(warning)
     return refs
+
+
+def find_stack_of_findings(
+    session: CommandSession, ids: Sequence[str], selection: StackSelection
+) -> StackRef:
+    """Return the stack that finding ids belong to, among the named stacks or else all of the source.
+
+    Raises:
+        UsageError: There is no such stack, or the ids belong to several.
+    """
+    refs = resolve_stack_refs(session, replace(selection, all_stacks=not selection.names))
+    account = session.clients.account_id
+    if stack := find_stack(ids, (StackId.from_ref(ref, account) for ref in refs)):
+        return stack.ref
+    raise UsageError(
+        f"The finding {ids[0]} belongs to none of the selected stacks of account {account}. Check the id, "
+        f"the account and --stack-region. {_OTHER_SOURCE_HINTS[session.store.kind]}"
+    )
+
+
+def scan_for_findings(
+    session: CommandSession, ref: StackRef, ids: Sequence[str], settings: ScanSettings
+) -> list[Finding]:
+    """Scan a whole stack and return the findings with these ids. Raises like `select_findings`."""
+    state, settings = session.store.load(ref), replace(settings, only=SELECT_ALL)
+    (report,) = scan_stacks([state], session.clients, settings=settings, redactor=session.redactor)
+    return select_findings(ids, report.findings)
 
 
 def load_states(

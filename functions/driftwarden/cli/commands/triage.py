@@ -4,12 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from driftwarden.cli.commands.inspect import get_readable_resource, load_single_stack, select_single_stack
-from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.commands.inspect import get_readable_resource, select_single_stack
+from driftwarden.cli.commands.session import (
+    CommandSession,
+    StackSelection,
+    find_stack_of_findings,
+    scan_for_findings,
+)
 from driftwarden.compare.explain import Verdict
+from driftwarden.core.errors import PublishError, UsageError
+from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import Outcome, StackId, StackRef
@@ -19,6 +27,7 @@ from driftwarden.reports.history.store import load_history
 from driftwarden.reports.history.text import format_finding_status, format_history
 from driftwarden.reports.next_steps import NextStep, StackCommands, list_state_options
 from driftwarden.reports.rule_text import format_ignore_rule
+from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.text import format_report
 from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
@@ -33,11 +42,18 @@ _MAX_RULES = 25
 def print_history(
     session: CommandSession, stack: str, *, stack_region: str | None, reports_bucket: ReportBucket
 ) -> int:
-    """Print the finding history of a stack."""
-    ref = select_single_stack(session, stack, stack_region)
-    stack_history = _load_history(session, ref, reports_bucket)
+    """Print the finding history of a stack, or of one finding if `stack` is its id."""
+    stack_history = _load_history(session, _select_stack(session, stack, stack_region), reports_bucket)
+    if is_finding_id(stack):
+        findings = [tracked for tracked in stack_history.findings if stack_history.get_id(tracked) == stack]
+        if not findings:
+            raise UsageError(f"The history of stack {stack_history.stack} has no finding {stack}.")
+        stack_history = stack_history.model_copy(update={"findings": findings})
     if session.out.json:
-        session.out.print_json(stack_history.model_dump(by_alias=True, mode="json"))
+        document = stack_history.model_dump(by_alias=True, mode="json")
+        for entry, tracked in zip(document["findings"], stack_history.findings, strict=True):
+            entry["id"] = stack_history.get_id(tracked)
+        session.out.print_json(document)
     else:
         session.out.print_lines(format_history(stack_history))
     return 0
@@ -58,8 +74,8 @@ def explain_resource(
 
     Args:
         session: The command's clients, state store and output.
-        stack: Stack name.
-        logical_id: Logical id of the resource.
+        stack: Stack name or finding id.
+        logical_id: Logical id of the resource, or a finding id. Empty if `stack` is one.
         stack_region: Selects the region if the stack has state in several.
         settings: Scan options.
         reports_bucket: Source of the finding history; None omits the history.
@@ -69,7 +85,12 @@ def explain_resource(
     Returns:
         Exit code 0, even if the resource has drifted.
     """
-    state = load_single_stack(session, stack, stack_region)
+    ref = _select_stack(session, stack, stack_region)
+    if is_finding_id(name := logical_id or stack):
+        logical_id = scan_for_findings(session, ref, [name], settings)[0].logical_id
+    elif not logical_id:
+        raise UsageError("Name a stack and a logical id, or a finding id.")
+    state = session.store.load(ref)
     record = get_readable_resource(state, logical_id)
     details = scan_single_resource(
         state, record, session.clients, settings=settings, redactor=session.redactor
@@ -88,7 +109,8 @@ def explain_resource(
             now=datetime.now(UTC),
         )
     options = (*list_state_options(state.ref, state.origin, session.clients.account_id), *extra_options)
-    steps = _suggest_next_steps(report, StackCommands(state.ref, options), stack_history, attributed=who)
+    commands = StackCommands(ref, options, gate=_find_gate(session, ref, reports_bucket))
+    steps = _suggest_next_steps(report, commands, stack_history, attributed=who)
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     session.out.print_lines(_format_explanation(report, physical_id, stack_history, lookup))
     if unchecked := [
@@ -99,6 +121,22 @@ def explain_resource(
     session.out.print_lines([StyledLine("  NEXT STEP"), *(StyledLine(f"    - {step}") for step in steps)])
     session.out.print_lines(_format_rules(state.ref.name, [finding for finding in findings if finding.path]))
     return 0
+
+
+def _select_stack(session: CommandSession, name: str, region: str | None) -> StackRef:
+    if is_finding_id(name):
+        return find_stack_of_findings(session, [name], StackSelection(names=(), region=region))
+    return select_single_stack(session, name, region)
+
+
+def _find_gate(session: CommandSession, ref: StackRef, bucket: ReportBucket | None) -> str:
+    """Return the deployment whose gate reverts the stack. Without a readable report, none is advised."""
+    with suppress(PublishError):
+        if bucket and (
+            latest := load_latest_report(bucket, StackId.from_ref(ref, session.clients.account_id))
+        ):
+            return StackCommands.from_scan_report(latest).gate
+    return ""
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[StyledLine]:

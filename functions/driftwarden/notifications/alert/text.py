@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.formatting.change_summary import format_change_summary
-from driftwarden.reports.display import IDENTIFIER_LABELS, SIDES
+from driftwarden.reports.display import IDENTIFIER_LABELS, SIDES, format_id
 
 _CHANGE_LABELS: Final = {
     "new": "new",
@@ -104,7 +104,8 @@ def _format_findings(content: dict[str, Any]) -> Iterator[str]:
         yield from format_change_summary(entry, SIDES) if entry["path"] else ["    Not found in AWS."]
         severity, status = entry["severity"], entry.get("status", {})
         rule_ids = ", ".join((severity["rule"], *severity.get("controls", ())))
-        yield f"      {severity['level'].upper()}: {severity['reason']} [{rule_ids}] ({entry['kind']})"
+        rating = f"{severity['level'].upper()}: {severity['reason']} [{rule_ids}] ({entry['kind']})"
+        yield f"      {rating}{format_id(entry.get('id', ''))}"
         if status.get("state", "new") != "new":
             yield f"      {status['state']} since {status['since']}, seen {status['count']:,} times"
         if "who" in status:

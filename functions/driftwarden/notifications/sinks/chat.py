@@ -10,14 +10,14 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.text import format_alert_header
-from driftwarden.reports.display import SIDES
-from driftwarden.reports.document import compute_finding_key
+from driftwarden.reports.display import SIDES, format_id
 
 MAX_DESCRIPTION_LENGTH: Final = 8_000
 MAX_STEP_LENGTH: Final = 350
@@ -76,6 +76,7 @@ def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
         yield f"*{notice['severity'].upper()}* {_escape(notice['message'])}"
     for entry in payload["findings"]:
         level, reason = entry["severity"]["level"].upper(), _escape(entry["severity"]["reason"])
+        reason += format_id(entry.get("id", ""))
         lines = [f"*{level}* {_format_resource(entry)}, {entry['kind']}: {reason}"]
         if "constructPath" in entry:
             lines.append(f"`{_escape(entry['constructPath'])}`")

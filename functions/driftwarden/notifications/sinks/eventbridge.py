@@ -14,6 +14,7 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
@@ -40,12 +41,14 @@ _ARN_FIELDS: Final = 6
 class FindingDetail(JsonModel):
     """A finding in an EventBridge event. Timestamps are ISO 8601 in UTC.
 
-    `key` is stable across events, reports and sinks. The kinds `failed` and `incomplete` describe the scan
-    instead of a resource. `state` is the lifecycle state. `difference` shows the truncated recorded and live
-    values, or the added and removed elements of a long list.
+    `key` is stable across events, reports and sinks, and so is the shorter `id`, which commands accept.
+    The kinds `failed` and `incomplete` describe the scan instead of a resource. `state` is the lifecycle
+    state. `difference` shows the truncated recorded and live values, or the added and removed elements of a
+    long list.
     """
 
     key: str
+    id: str = ""
     kind: Kind | Literal["failed", "incomplete"]
     logical_id: str
     type: str
@@ -147,6 +150,7 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
     identifiers = defaultdict(str, document.get_identifiers(finding))
     return FindingDetail(
         key=tracked.key,
+        id=compute_finding_id(document.stack_id, tracked.logical_id, tracked.path),
         kind=finding.kind
         if tracked.type
         else "failed"

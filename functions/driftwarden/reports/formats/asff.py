@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
@@ -69,6 +70,9 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
         },
         "ProductFields": {
             "driftwarden/version": __version__,
+            "driftwarden/id": compute_finding_id(
+                scan.stack_id, finding.logical_id, format_path(finding.path)
+            ),
             "driftwarden/stack": scan.stack[:_MAX_NAME_LENGTH],
             "driftwarden/source": scan.source.value,
             "driftwarden/path": shorten(format_path(finding.path), _MAX_NAME_LENGTH) or "(the resource)",

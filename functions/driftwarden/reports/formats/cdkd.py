@@ -48,7 +48,9 @@ def build_stack_object(report: StackReport) -> dict[str, Any]:
     groups["severities"].sort(
         key=lambda e: ("level" not in e, SeverityLevel(e.get("level") or e["potentialSeverity"]).rank)
     )
-    groups["suppressed"] = list(map(dump_record, sort_findings(report.findings, suppressed=True)))
+    groups["suppressed"] = [
+        dump_record(replace(f, id="")) for f in sort_findings(report.findings, suppressed=True)
+    ]
     groups["warnings"] = list_warnings(report.warnings, report.resources)
     return {
         "stack": report.ref.name,

@@ -109,6 +109,7 @@ def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     steps = StackCommands.from_scan_report(scan).iter_remediation_steps([finding])
     return {
         "key": scan.get_key(finding),
+        "id": finding.id,
         "level": finding.severity.level.value,
         "age": _format_age(finding.status) if finding.status else "",
         "actor": format_actor(finding),

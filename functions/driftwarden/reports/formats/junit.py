@@ -18,6 +18,7 @@ from driftwarden.reports.display import (
     IDENTIFIER_LABELS,
     format_difference,
     format_gap,
+    format_id,
     format_rule_ids,
     format_title,
     get_identifiers,
@@ -91,4 +92,4 @@ def _format_lines(resource: ResourceResult, findings: Sequence[Finding]) -> Iter
     yield from (f"{IDENTIFIER_LABELS[name]}: {value}" for name, value in get_identifiers(resource).items())
     for finding in findings:
         yield f"[{finding.severity.level}] {format_title(finding)} {format_difference(finding)}".rstrip()
-        yield f"    {finding.severity.reason} [{format_rule_ids(finding)}]"
+        yield f"    {finding.severity.reason} [{format_rule_ids(finding)}]{format_id(finding.id)}"

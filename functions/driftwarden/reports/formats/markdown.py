@@ -12,7 +12,13 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Outcome
-from driftwarden.reports.display import format_difference, list_warnings, sort_findings, summarize_gaps
+from driftwarden.reports.display import (
+    format_difference,
+    format_id,
+    list_warnings,
+    sort_findings,
+    summarize_gaps,
+)
 from driftwarden.reports.document import ScanReport
 
 MAX_TABLE_LENGTH: Final = 50_000
@@ -62,7 +68,13 @@ def _format_row(scan: ScanReport, finding: Finding) -> str:
     resource, reason = format_code_span(finding.logical_id), escape_markup(finding.severity.reason)
     for name in filter(None, map(identifiers.get, ("physicalId", "constructPath"))):
         resource += f" ({format_code_span(shorten(name, _MAX_TEXT_LENGTH))})"
-    cells = (finding.severity.level.value, _format_stack(scan), resource, change, reason)
+    cells = (
+        finding.severity.level.value,
+        _format_stack(scan),
+        resource,
+        change,
+        reason + format_id(finding.id),
+    )
     return format_table_row(cells)
 
 

@@ -113,6 +113,7 @@ def _build_event(scan: ScanReport, finding: Finding, class_uid: int, class_name:
         "unmapped": {
             "path": format_path(finding.path),
             "kind": finding.kind,
+            "finding_id": finding.id,
             "difference": format_difference(finding),
         },
     }

@@ -116,6 +116,7 @@ def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
             "type": finding.resource_type,
             "path": format_path(finding.path),
             "kind": finding.kind,
+            "findingId": finding.id,
             "stackSource": scan.source,
             **scan.get_identifiers(finding),
         },

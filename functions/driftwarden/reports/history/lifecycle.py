@@ -11,13 +11,14 @@ from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.display import sort_findings
-from driftwarden.reports.document import ScanReport, compute_finding_key
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.coverage import track_coverage
 from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
 from driftwarden.reports.history.model import (

@@ -7,11 +7,12 @@ from typing import Annotated, Any, ClassVar, Final, Literal
 
 from pydantic import AfterValidator, Field
 
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.reports.document import Notice
 from driftwarden.reports.records import Record, StoredActor
@@ -236,6 +237,11 @@ class FindingHistory(VersionedModel):
     settled_reverts: list[str] = Field(default=[])
     coverage: dict[str, str] = Field(default={})
     coverage_release: str = ""
+
+    def get_id(self, finding: TrackedFinding) -> str:
+        """Return the id that names one of the findings in commands."""
+        stack = StackId(self.account, self.region, self.stack, self.source)
+        return compute_finding_id(stack, finding.logical_id, finding.path)
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

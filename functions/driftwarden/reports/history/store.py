@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.core.errors import PublishError
+from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.reports.document import compute_finding_key
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid

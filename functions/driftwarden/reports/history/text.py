@@ -23,7 +23,7 @@ def format_history(history: FindingHistory) -> Iterator[StyledLine]:
     for heading, findings in (("OPEN", history.open_findings), ("CLOSED", closed)):
         if findings:
             yield StyledLine(f"  {heading}")
-            yield from _format_findings(findings)
+            yield from _format_findings(history, findings)
     if not history.open_findings:
         yield StyledLine("  no open findings", "good")
 
@@ -40,7 +40,7 @@ def format_finding_status(finding: TrackedFinding) -> str:
     return escape_controls(f"{text}; {finding.end_reason}" if finding.end_reason else text)
 
 
-def _format_findings(findings: Iterable[TrackedFinding]) -> Iterator[StyledLine]:
+def _format_findings(history: FindingHistory, findings: Iterable[TrackedFinding]) -> Iterator[StyledLine]:
     for finding in findings:
         kind = f" ({finding.type})" if finding.type else ""
         path = f" {finding.path}" if finding.path else ""
@@ -49,4 +49,4 @@ def _format_findings(findings: Iterable[TrackedFinding]) -> Iterator[StyledLine]
         yield StyledLine(
             escape_controls(f"    {finding.level.value}: {finding.logical_id}{kind}{path}{rule}"), style
         )
-        yield StyledLine(f"        {format_finding_status(finding)}", "dim")
+        yield StyledLine(f"        {format_finding_status(finding)}, id {history.get_id(finding)}", "dim")

@@ -1,0 +1,98 @@
+"""Short finding ids, such as `3f0c6b5d6a1e-4d0f8f1d`.
+
+The first part identifies the stack: six digits for its top-level stack, and six for the stack itself. A stack
+is therefore found by hashing the names of the top-level stacks, and nothing is stored. The second part starts
+the finding's key. Only masked paths are hashed, so an id cannot be used to guess a secret.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import StackId
+
+FINDING_ID_PATTERN: Final = r"^[0-9a-f]{12}-[0-9a-f]{8}$"
+_ROOT_DIGITS: Final = 6
+
+
+def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
+    """Return a finding's key: 32 hexadecimal digits that are the same in every scan, format and sink.
+
+    Args:
+        stack: The finding's account, region and stack.
+        logical_id: The resource. If empty, the key identifies the stack.
+        path: The printed path; empty for the whole resource.
+    """
+    parts = "\0".join((stack.account, stack.region, stack.qualified_name, logical_id, path))
+    return hashlib.sha256(parts.encode("utf-8", "replace")).hexdigest()[:32]
+
+
+def compute_finding_id(stack: StackId, logical_id: str, path: str) -> str:
+    """Return a finding's id. The arguments are those of `compute_finding_key`."""
+    return f"{_digest_stack(stack)}-{compute_finding_key(stack, logical_id, path)[:8]}"
+
+
+def is_finding_id(text: str) -> bool:
+    """Return whether an argument has the form of a finding id."""
+    return bool(re.fullmatch(FINDING_ID_PATTERN, text))
+
+
+def find_stack(
+    ids: Sequence[str],
+    stacks: Iterable[StackId],
+    list_nested: Callable[[StackId], Iterable[StackId]] = lambda _: (),
+) -> StackId | None:
+    """Return the stack that the findings belong to, or None if it is unknown.
+
+    Args:
+        ids: At least one finding id.
+        stacks: The known stacks.
+        list_nested: Lists the stacks nested in one of them. Only the id's top-level stack is passed.
+
+    Raises:
+        UsageError: The ids belong to several stacks, or several stacks have the same digest.
+    """
+    digest, *others = {text.partition("-")[0] for text in ids}
+    if others:
+        raise UsageError("These findings belong to different stacks. Name those of one stack at a time.")
+    related = {stack for stack in stacks if _digest_stack(stack)[:_ROOT_DIGITS] == digest[:_ROOT_DIGITS]}
+    if digest not in map(_digest_stack, related):
+        related = {nested for stack in related for nested in list_nested(stack)}
+    matches = sorted(stack for stack in related if _digest_stack(stack) == digest)
+    if len(matches) > 1:
+        names = " and ".join(f"{stack.name} in {stack.region}" for stack in matches)
+        raise UsageError(f"The id {ids[0]} matches the stacks {names}. Name the stack instead of the id.")
+    return matches[0] if matches else None
+
+
+def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings of a scan that have these ids.
+
+    Raises:
+        UsageError: No finding has one of the ids, or several have.
+    """
+    selected = []
+    for text in sorted(set(ids)):
+        matches = [finding for finding in findings if finding.id == text]
+        if not matches:
+            raise UsageError(
+                f"The scan did not find {text}. The id is mistyped, the finding has ended, or its resource "
+                "could not be read. Scan the stack to see its current findings."
+            )
+        if len(matches) > 1:
+            names = " and ".join(f"{match.logical_id}:{format_path(match.path)}" for match in matches)
+            raise UsageError(f"The id {text} matches {names}. Select one by its path, or the whole stack.")
+        selected += matches
+    return selected
+
+
+def _digest_stack(stack: StackId) -> str:
+    root = replace(stack, name=stack.ref.root.name)
+    return compute_finding_key(root)[:_ROOT_DIGITS] + compute_finding_key(stack)[_ROOT_DIGITS:12]
