@@ -38,6 +38,7 @@ EXCEPTIONS: Mapping[str, str] = {
     "cloudtrail UpdateTrailResponse.SnsTopicName": "only the request's field of that name is used",
     "ec2 AssociateAddressRequest.PublicIp": "only the Fn::GetAtt attribute of that name is used",
     "ec2 DisassociateAddressRequest.PublicIp": "only the Fn::GetAtt attribute of that name is used",
+    "ec2 ResponseLaunchTemplateData.ElasticGpuSpecifications": "only the instance's property has that name",
     "ecr PutImageScanningConfiguration": "no other operation sets a repository's ImageScanningConfiguration",
     "ecs TaskDefinition.inferenceAccelerators": _DECLARABLE,
     "efs CreateTags": _IAM_ACTION,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from pathlib import Path
 
 import boto3
 import pytest
@@ -33,3 +34,12 @@ def test_acceptance_ends_the_finding(run: CliRunner, is_public: Callable[[], boo
 def test_removal_ends_the_finding(run: CliRunner, is_public: Callable[[], bool]) -> None:
     output = run(*FAIL, "--revert", "--remove-undeclared", "-y").output
     assert (run(*FAIL).status, is_public()) == (0, False), output
+
+
+@pytest.mark.usefixtures("is_public")
+def test_ignore_rule_ends_the_finding(run: CliRunner, tmp_path: Path) -> None:
+    rules = tmp_path / "rules.toml"
+    rules.write_text(
+        '[[ignore]]\nlogical_id = "Hosts"\npath = "MapPublicIpOnLaunch"\nreason = "public subnet"\n'
+    )
+    assert run(*FAIL, "--ignore-file", str(rules)).status == 0

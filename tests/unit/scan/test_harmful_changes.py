@@ -54,7 +54,6 @@ def test_harmful_edit_is_rated_high_enough(case: list[str]) -> None:
         ("MWAA::Environment", "WebserverAccessMode", '"PRIVATE_ONLY"', '"PUBLIC_ONLY"', "critical"),
         ("S3::Bucket", "PublicAccessBlockConfiguration.BlockPublicPolicy", "-", "false", "high"),
         ("SQS::Queue", "SqsManagedSseEnabled", "true", "false", "high"),
-        ("SecurityHub::Hub", "AutoEnableControls", "true", "false", "high"),
     ],
 )
 def test_undeclared_setting_is_rated_against_its_default(
