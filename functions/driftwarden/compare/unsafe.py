@@ -36,12 +36,13 @@ def add_unsafe_values(
 ) -> list[Difference]:
     """Return the differences of a resource with its unsafe undeclared values added.
 
-    Leaving an unsafe value that cdkd captured is not drift, so that a revert never restores one.
-    `baseline` and `live` are those of `compare`.
+    Leaving an unsafe value that cdkd captured is not drift, so that a revert does not restore it. Without
+    declared properties, the capture is the only baseline and every change counts. `baseline` and `live` are
+    those of `compare`.
     """
     if context.ignore_undeclared:
         return differences
-    if differences and record.observed is not None:
+    if differences and record.observed is not None and record.properties:
         # A reader's placeholder for a missing object, such as Block Public Access, shows no one's choice.
         chosen = {
             name: value
@@ -119,6 +120,8 @@ class _Finder:
         self, prop: PropertyContext, declared: Properties, value: Properties, default: Any
     ) -> Iterator[Difference]:
         for key, item in value.items():
+            if key not in declared and not prop.path and prop.shape.get_field(key).required:
+                continue  # The deployed template must have declared it.
             is_setting = key in prop.shape.properties and (*prop.pattern, key) not in prop.rules.owned_by
             if is_setting and (key in declared or not is_renamed_field(prop, declared, key)):
                 child = prop.get_child(key)

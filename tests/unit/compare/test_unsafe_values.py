@@ -53,6 +53,7 @@ def list_paths(type_name: str, template: Any, live: Any, captured: Any = None, *
 def test_unsafe_value_is_reported_until_it_is_declared_or_corrected(
     type_name: str, template: Any, unsafe: Any, safe: Any, path: str
 ) -> None:
+    template, unsafe, safe = ({"Tags": [], **side} for side in (template, unsafe, safe))
     assert list_paths(type_name, template, unsafe) == [path]
     assert list_paths(type_name, template, unsafe, captured=unsafe) == [path]
     assert list_paths(type_name, unsafe, unsafe) == []
