@@ -439,6 +439,15 @@ def test_state_machine_in_s3_reveals_an_edit_that_cdkd_captured(account: Account
     assert list(rate(scan())) == ["Definition.States.Wait.Seconds"]
 
 
+def test_capture_of_cdkd_is_compared_after_the_object_expired(account: Account, machine: Machine) -> None:
+    properties = machine.properties | {"DefinitionS3Location": machine.location}
+    scan = deploy_with_cdkd(account, MACHINE, properties, {"Definition": machine.definition}, machine.arn)
+    account.client("s3").delete_object(**machine.location)
+    assert (rate(report := scan()), "DefinitionS3Location" in list_gaps(report)) == ({}, True)
+    machine.edit()
+    assert list(rate(scan())) == ["Definition.States.Wait.Seconds"]
+
+
 @pytest.mark.parametrize(
     ("content", "options", "reason"),
     [

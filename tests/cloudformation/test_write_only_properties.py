@@ -92,6 +92,17 @@ def test_pipe_parameters_are_compared(account: Account, monkeypatch: pytest.Monk
     assert "aws pipes update-pipe" in account.run("drift", "Shop", "--revert", "-y").output
 
 
+def test_resource_that_only_cloud_control_finds_is_not_deleted(
+    account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    template_id = deploy_launch_template(account, monkeypatch)
+    account.client("ec2").delete_launch_template(LaunchTemplateId=template_id)
+
+    result = account.run("drift", "Shop", "--verbose")
+
+    assert (result.status, "LaunchTemplateData" in result.out) == (0, True)
+
+
 def test_supplements_have_permissions_and_service_models() -> None:
     actions = list_read_actions(["AWS::EC2::LaunchTemplate", "AWS::Pipes::Pipe"])
     assert {"ec2:DescribeLaunchTemplateVersions", "pipes:DescribePipe"} <= set(actions)

@@ -40,11 +40,10 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
     declaration = get_declaration(record.resource_type)
     if isinstance(result, LiveResource) and declaration and declaration.supplement:
         extra = _read_with(declaration.supplement, context)
-        return (
-            LiveResource({**result.properties, **extra.properties})
-            if isinstance(extra, LiveResource)
-            else extra
-        )
+        if isinstance(extra, LiveResource):
+            return LiveResource({**result.properties, **extra.properties})
+        # Cloud Control has just found the resource, so the supplement's properties are a gap.
+        return result if extra == DeletedResource() else extra
     is_uncertain = isinstance(result, UnsupportedResource) or (
         result == DeletedResource() and record.source_id
     )
