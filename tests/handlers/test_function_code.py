@@ -170,3 +170,17 @@ def test_denied_asset_alerts_until_a_rule_acknowledges_it(
     harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     report = shop.scan()
     assert (report["exitStatus"], "acknowledgedBy" in json.dumps(report)) == (0, True)
+
+
+@pytest.mark.usefixtures("live")
+def test_expired_asset_does_not_alert_although_s3_denies_the_read(
+    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def deny(*_: Any) -> None:
+        message = "User: scanner is not authorized to perform: s3:ListBucket on resource: assets"
+        raise ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, "GetObject")
+
+    release(harness, shop, "a")
+    monkeypatch.setattr("driftwarden.scan.code.hash_asset", deny)
+    report = shop.scan()
+    assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)

@@ -14,7 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
 from driftwarden.aws.denials import format_config_advice
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, NO_SUCH_KEY_CODES, get_error_code
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
@@ -32,13 +32,12 @@ from driftwarden.scan.read.code import (
     match_inline_code,
 )
 from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.definitions import is_missing_object
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets.digests import digest_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _CODE: Final = ("Code",)
-_PERMANENT_CODES: Final = NO_SUCH_KEY_CODES | {"NoSuchBucket", "NoSuchVersion", "InvalidObjectState"}
-"""The asset was removed or archived."""
 _LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
 _SKIPPED_REASON: Final = (
     "CloudFormation adds a file of this name, so only a scanner notices later changes to it"
@@ -163,7 +162,7 @@ def _can_retry(error: Exception) -> bool:
     """Return whether a request failed, rather than showing that the code cannot be compared."""
     if isinstance(error, CodeUnavailableError):
         return isinstance(error, DownloadFailedError)
-    return get_error_code(error) not in _PERMANENT_CODES
+    return not (is_missing_object(error) or get_error_code(error) == "InvalidObjectState")
 
 
 def _describe(error: Exception, record: ResourceState) -> str:
@@ -171,6 +170,8 @@ def _describe(error: Exception, record: ResourceState) -> str:
         return str(error)
     if not isinstance(error, ClientError):
         return f"a download failed ({type(error).__name__})"
+    if is_missing_object(error):
+        return f"the asset no longer exists ({get_error_code(error)})"
     failure = f"{error.operation_name} failed with {get_error_code(error)}"
     if error.operation_name == "GetObject" and get_error_code(error) in ACCESS_DENIED_CODES:
         return f"{failure}; {format_config_advice('asset_buckets', [record.properties['Code']['S3Bucket']])}"

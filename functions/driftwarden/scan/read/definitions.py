@@ -65,10 +65,16 @@ def _may_have_changed(
     return bool(written_at and deployed_at and written_at > deployed_at)
 
 
+def is_missing_object(error: Exception) -> bool:
+    """Return whether an error of `s3:GetObject` shows that the object does not exist."""
+    # S3 denies the read of a missing key if the caller may not list the bucket (GetObject reference).
+    action = find_denied_action(get_error_message(error))
+    return get_error_code(error) in _MISSING_CODES or action in ("s3:ListBucket", "s3:ListBucketVersions")
+
+
 def _explain_error(error: ClientError, bucket: str) -> ValueUnavailable:
     code, action = get_error_code(error), find_denied_action(get_error_message(error))
-    # S3 denies the read of a missing key if the caller may not list the bucket (GetObject reference).
-    if code in _MISSING_CODES or action in ("s3:ListBucket", "s3:ListBucketVersions"):
+    if is_missing_object(error):
         return ValueUnavailable("the S3 object no longer exists")
     if action == "kms:Decrypt":
         advice = f"allow it to decrypt the object; {format_key_advice('')}"

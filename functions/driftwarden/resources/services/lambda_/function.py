@@ -166,7 +166,7 @@ FUNCTION = ParentType(
         "Code": Prop(
             wrap_in("ImageUri"),
             response_path="Code.ImageUri",
-            unreadable_reason="the code location is returned only for container images",
+            unreadable_reason="Lambda returns only the location of an image; --strict compares other code",
             evidence="GetFunction reference: a link to the package",
         ),
         "CodeSigningConfigArn": Prop(
