@@ -11,7 +11,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import Blocker, find_blockers
+from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings
 from tests.support.scanners import make_record
 
 
@@ -72,3 +72,60 @@ def test_only_the_capacity_of_a_scaled_index_is_refused(reverted: dict[str, Any]
     siblings = [build_scaling_target("table/it/index/scaled", "index")]
     blockers = list_blockers("DynamoDB::Table", build_indexes(scaled=20, fixed=7), reverted, siblings)
     assert ("is set by scaling" in str(blockers)) is is_refused
+
+
+@pytest.mark.parametrize(("field", "is_refused"), [("Name", True), ("Description", False)])
+def test_only_the_create_only_field_of_an_object_is_refused(field: str, is_refused: bool) -> None:
+    live = {"Name": "orders", "Description": "edited"}
+    blockers = list_blockers("Glue::Table", {"TableInput": live}, {"TableInput": live | {field: "declared"}})
+    reason = "TableInput.Name can only be set when the resource is created"
+    assert blockers == ({"TableInput": (RefusalKind.UPDATE_NOT_SUPPORTED, reason)} if is_refused else {})
+
+
+def test_routes_of_a_definition_are_refused_and_other_properties_are_not() -> None:
+    live = {"Description": "edited", "DefinedRoutes": {"GET /": {}}}
+    assert list_blockers("ApiGatewayV2::Api", live, {"Description": "declared"}) == {}
+    assert list_blockers("ApiGatewayV2::Api", live, {"DefinedRoutes": {}}).keys() == {"DefinedRoutes"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "live", "reverted", "operation"),
+    [
+        (
+            "RDS::DBSubnetGroup",
+            {"SubnetIds": ["a"]},
+            {"SubnetIds": [], "DBSubnetGroupDescription": "d"},
+            "ModifyDBSubnetGroup",
+        ),
+        (
+            "RDS::DBInstance",
+            {"AllocatedStorage": "40"},
+            {"AllocatedStorage": "20", "BackupRetentionPeriod": 7},
+            "ModifyDBInstance",
+        ),
+        (
+            "FSx::FileSystem",
+            {"StorageCapacity": 2400, "FileSystemTypeVersion": "2.12"},
+            {"StorageCapacity": 1200, "FileSystemTypeVersion": "2.15"},
+            "",
+        ),
+    ],
+)
+def test_refusal_extends_to_a_property_that_cannot_be_sent_alone(
+    kind: str, live: dict[str, Any], reverted: dict[str, Any], operation: str
+) -> None:
+    refused, other = reverted
+    blockers = list_blockers(kind, live, reverted)
+    reason = f"{other}: {operation} sends it together with {refused}, which is refused"
+    assert refused in blockers
+    assert blockers.get(other) == ((RefusalKind.REFUSED, reason) if operation else None)
+
+
+@pytest.mark.parametrize(
+    ("reverted", "is_warned"),
+    [({"LaunchType": "EC2"}, True), ({"LaunchType": "FARGATE"}, False), ({"PropagateTags": "NONE"}, False)],
+)
+def test_change_that_may_need_a_replacement_is_a_warning(reverted: dict[str, Any], is_warned: bool) -> None:
+    live = {"LaunchType": "FARGATE"}
+    warnings = list_warnings(make_record("ECS::Service", {}), build_desired(live, reverted), live)
+    assert ("LaunchType: AWS may not be able to change it without a replacement" in warnings) is is_warned

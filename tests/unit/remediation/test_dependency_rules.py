@@ -12,7 +12,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.remediation import dependents
 from driftwarden.remediation.dependents import CompleteUpdate
 from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.resources.spec.dependencies import Dependency
+from driftwarden.resources.spec.dependencies import Dependency, follows
 from tests.unit.remediation.test_dependents import plan_alarm
 
 Complete = Callable[..., CompleteUpdate]
@@ -80,3 +80,11 @@ def test_dependent_change_must_be_shown_by_a_selected_item(complete: Complete) -
     selected = plan_alarm().changes
     assert complete({"DatapointsToAlarm": 3}, depend("DatapointsToAlarm")).find_plan_mismatch(selected) == ""
     assert "would also change Size," in complete({"Size": 3}, depend("Size")).find_plan_mismatch(selected)
+
+
+@pytest.mark.parametrize(("field", "count"), [("Mode", 1), ("Name", 0)])
+def test_only_a_change_of_the_named_field_is_a_cause(complete: Complete, field: str, count: int) -> None:
+    live = {"Mode": "edited", "Name": "edited"}
+    rule = follows("Settings.Mode", paths=("Size",), evidence="e")
+    update = complete({"Settings": live, "Size": 9}, rule, Settings=live | {field: "declared"})
+    assert [dependent.causes for dependent in update.dependents] == [(("Settings", "Mode"),)] * count

@@ -43,6 +43,7 @@ OWN = policy("Allow", {"AWS": "111122223333"})
             {"Image": "a"},
             {"Image": f"{OTHER}.dkr.ecr.eu-west-1.amazonaws.com/a"},
         ),
+        ("SSM::Parameter Value", "a", json.dumps({"copyTo": {"accountId": OTHER}})),
         ("Lambda::Permission SourceAccount", "111122223333", OTHER),
         ("KMS::Key KeyPolicy", OWN, policy("Allow", {"AWS": OTHER})),
         (
