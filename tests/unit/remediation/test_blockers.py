@@ -9,9 +9,10 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.remediation.cloud_control import Patch
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings
+from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings, plan_patch
 from tests.support.scanners import make_record
 
 
@@ -129,3 +130,12 @@ def test_change_that_may_need_a_replacement_is_a_warning(reverted: dict[str, Any
     live = {"LaunchType": "FARGATE"}
     warnings = list_warnings(make_record("ECS::Service", {}), build_desired(live, reverted), live)
     assert ("LaunchType: AWS may not be able to change it without a replacement" in warnings) is is_warned
+
+
+def test_dependent_that_cloud_control_cannot_send_blocks_its_cause(monkeypatch: pytest.MonkeyPatch) -> None:
+    refusal = Patch(refused={"DatapointsToAlarm": "it cannot be sent"})
+    monkeypatch.setattr("driftwarden.remediation.preconditions.build_patch", lambda *_, **__: refusal)
+    record = make_record("CloudWatch::Alarm", {}, provisioned_by="cc-api")
+    live = {"EvaluationPeriods": 5, "DatapointsToAlarm": 3}
+    patch = plan_patch(record, build_desired(live, {"EvaluationPeriods": 2}), live)
+    assert patch.refused == {"EvaluationPeriods": "it cannot be sent"}

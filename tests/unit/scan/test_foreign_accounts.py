@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
+from driftwarden.compare.severity.accounts import escalate_foreign_account
+from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.core.rule_file import parse_rules
 from tests.support.scanners import make_record, scan_offline
 
@@ -95,3 +99,20 @@ def test_account_that_a_grant_excludes_is_not_critical(operator: str, is_admitte
 def test_malformed_trusted_account_is_an_error() -> None:
     with pytest.raises(ConfigurationError, match="12-digit"):
         parse_rules('trusted_accounts = ["*"]')
+
+
+def test_escalation_keeps_the_controls_and_an_earlier_critical_reason() -> None:
+    difference = Difference(path=("SourceAccount",), expected="111122223333", live=OTHER)
+    high = Severity(level=SeverityLevel.HIGH, reason="access is wider", rule="RULE", controls=("Lambda.1",))
+    escalated = escalate_foreign_account(difference, high, ())
+    assert (escalated.level, escalated.controls) == (SeverityLevel.CRITICAL, high.controls)
+    critical = replace(high, level=SeverityLevel.CRITICAL)
+    assert escalate_foreign_account(difference, critical, ()) == critical
+
+
+def test_account_that_a_list_already_names_is_not_critical() -> None:
+    whole = Difference(path=("Accounts",), expected=[OTHER], live=[OTHER, f"{OTHER}/copy"])
+    element = Difference(path=("Accounts", "account"), live=f"{OTHER}/copy", parent=whole)
+    low = Severity(level=SeverityLevel.LOW, reason="a value changed", rule="RULE")
+    assert escalate_foreign_account(element, low, ()) == low
+    assert escalate_foreign_account(replace(element, parent=None), low, ()) != low
