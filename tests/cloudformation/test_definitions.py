@@ -23,7 +23,7 @@ from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.state.acceptances import AcceptanceEntry
 from tests.cloudformation.conftest import CLIENTS, CUSTOM, REGION, STUBS, UNKNOWN_VALUE, Account
-from tests.support.api_gateway import INTEGRATION, ORIGIN, FakeApiGateway, build_uri
+from tests.support.api_gateway import AUTHORIZER, INTEGRATION, ORIGIN, FakeApiGateway, build_uri
 from tests.support.assembly import get_verdicts
 
 REST, HTTP, DEPLOYMENT = "AWS::ApiGateway::RestApi", "AWS::ApiGatewayV2::Api", "AWS::ApiGateway::Deployment"
@@ -189,18 +189,90 @@ def test_base_path_follows_the_import_mode(
     assert_fully_compared(account.scan())
 
 
-def test_top_level_security_applies_to_operations_without_their_own(
+@pytest.mark.parametrize("is_applied", [True, False])
+def test_top_level_security_is_a_gap_that_a_snapshot_watches(
+    account: Account, gateway: FakeApiGateway, is_applied: bool
+) -> None:
+    account.install_driftwarden()
+    gateway.rest_body["security"] = [{"Staff": []}]
+    del gateway.rest_body["paths"]["/admin/{proxy+}"]["x-amazon-apigateway-any-method"]["security"]
+    method = gateway.rest["paths"]["/admin/{proxy+}"]["ANY"]
+    method["authorizationType"] = "CUSTOM" if is_applied else "NONE"
+    deploy(account, REST, {"Body": gateway.rest_body})
+    report, path = account.scan(), "DefinedMethods.ANY:/admin/{proxy+}.AuthorizationType"
+    assert (rate(report), path in list_gaps(report), OPENED in list_gaps(report)) == ({}, True, False)
+    method["authorizationType"] = "NONE"
+    assert rate(account.scan()).get(path) == ("critical" if is_applied else None)
+
+
+@pytest.mark.parametrize("is_imported", [True, False])
+def test_unused_authorizer_of_an_http_api_is_a_gap(
+    account: Account, gateway: FakeApiGateway, is_imported: bool
+) -> None:
+    del gateway.http_body["paths"]["/orders"], gateway.http["routes"]["GET /orders"]
+    if not is_imported:
+        del gateway.http["authorizers"]["a1"]
+    deploy(account, HTTP, {"Body": gateway.http_body})
+    report = account.scan()
+    assert (rate(report), list(list_gaps(report))) == ({}, ["DefinedAuthorizers.Users"])
+
+
+def test_endpoint_type_of_the_import_parameters_is_compared(
     account: Account, gateway: FakeApiGateway
 ) -> None:
-    gateway.rest_body["security"] = gateway.rest_body["paths"]["/orders"]["post"].pop("security")
-    deploy(account, REST, {"Body": gateway.rest_body})
-    report = account.scan()
-    assert (rate(report), list(list_gaps(report))) == (
-        {},
-        ["DefinedMethods.OPTIONS:/orders.AuthorizationType"],
+    gateway.rest["api"]["EndpointConfiguration"] = {"Types": ["PRIVATE"], "IpAddressType": "dualstack"}
+    parameters = {"endpointConfigurationTypes": "PRIVATE"}
+    deploy(account, REST, {"Body": gateway.rest_body, "Parameters": parameters})
+    assert_fully_compared(account.scan())
+    gateway.rest["api"]["EndpointConfiguration"]["Types"] = ["REGIONAL"]
+    assert list(rate(account.scan())) == ["EndpointConfiguration.Types"]
+
+
+def test_case_and_order_of_cors_methods_do_not_matter(account: Account, gateway: FakeApiGateway) -> None:
+    gateway.http_body["x-amazon-apigateway-cors"]["allowMethods"] = ["get", "post"]
+    gateway.http["api"]["CorsConfiguration"]["AllowMethods"] = ["POST", "GET"]
+    deploy(account, HTTP, {"Body": gateway.http_body})
+    assert_fully_compared(account.scan())
+
+
+@pytest.mark.slow
+def test_updates_of_a_sam_api_send_no_alert(
+    account: Account, gateway: FakeApiGateway, run_scanner: Callable[[], Any]
+) -> None:
+    body, live, api = gateway.rest_body, gateway.rest, {"RestApiId": {"Ref": "Api"}}
+
+    def release(name: str) -> Any:
+        """SAM gives each deployment a new logical id, and creates the stage `Stage` as well."""
+        live["stages"] = {stage: {"deploymentId": name.lower()} for stage in ("Prod", "Stage")}
+        stage = api | {"StageName": "Prod", "DeploymentId": {"Ref": name}}
+        resources = {
+            "Api": (REST, "api", {"Body": body}),
+            name: (DEPLOYMENT, name.lower(), api | {"StageName": "Stage"}),
+            "Prod": ("AWS::ApiGateway::Stage", "Prod", stage),
+        }
+        account.cfn.deploy("Shop", resources)
+        return run_scanner()
+
+    assert release("First") == []
+    body["paths"]["/new"], live["paths"]["/new"] = (
+        body["paths"]["/orders"],
+        deepcopy(live["paths"]["/orders"]),
     )
-    gateway.rest["paths"]["/orders"]["POST"]["authorizationType"] = "NONE"
-    assert rate(account.scan()) == {OPENED: "critical"}
+    assert release("NewPath") == []
+    changed = {"authorizerUri": build_uri("other"), "authorizerResultTtlInSeconds": 0}
+    body["securityDefinitions"]["Staff"][AUTHORIZER] |= changed
+    live["authorizers"]["a9"] = live["authorizers"].pop("a2") | changed
+    live["paths"]["/admin/{proxy+}"]["ANY"]["authorizerId"] = "a9"
+    assert release("NewAuthorizer") == []
+    del (
+        body["x-amazon-apigateway-policy"],
+        live["api"]["Policy"],
+        body["paths"]["/new"],
+        live["paths"]["/new"],
+    )
+    assert release("Smaller") == []
+    live["paths"]["/orders"]["POST"]["authorizationType"] = "NONE"
+    assert [alert["kind"] for alert in release("Edited")] == ["drift"]
 
 
 def test_parts_that_are_not_compared_are_named(account: Account, gateway: FakeApiGateway) -> None:
@@ -427,6 +499,15 @@ def test_capture_follows_a_new_object_and_replaces_a_missing_one(account: Accoun
         stateMachineArn=machine.arn, definition=json.dumps(machine.definition)
     )
     assert [path.startswith("It:Definition") for path in account.find_drift()] == [True]
+
+
+def test_edit_is_found_if_the_object_expires_before_the_next_scan(account: Account, machine: Machine) -> None:
+    account.install_driftwarden()
+    machine.deploy()
+    assert account.find_drift() == []
+    machine.edit()
+    account.client("s3").delete_object(**machine.location)
+    assert account.find_drift() == account.find_drift() == ["It:Definition"]
 
 
 def test_state_machine_in_s3_reveals_an_edit_that_cdkd_captured(account: Account, machine: Machine) -> None:

@@ -11,7 +11,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from driftwarden.core.exit_codes import compute_exit_code
+from driftwarden.core.exit_codes import compute_exit_code, is_incomplete
 from driftwarden.core.model import Outcome
 from tests.cloudformation.conftest import CUSTOM, QUEUE, Account
 
@@ -59,6 +59,45 @@ def test_gaps_take_one_line_unless_verbose(account: Account) -> None:
     assert account.run(*DRIFT, "--verbose").out.count("cannot read it") == 5
     rows = map(json.loads, account.run(*DRIFT, "--format", "jsonl").out.splitlines())
     assert [row["kind"] for row in rows] == ["gap"] * 5
+
+
+@pytest.mark.parametrize("name", ["csv", "junit", "sarif", "markdown", "jsonl", "json", "html"])
+def test_each_format_names_gaps_and_unsupported_resources(
+    account: Account, requests: Requests, name: str
+) -> None:
+    requests.errors["GetResource"] = "UnsupportedActionException"
+    resources = {"Jobs": (QUEUE, account.url, {"NextYears": 1}), "Novelty": ("AWS::New::Thing", "id", {})}
+    account.cfn.deploy("Shop", resources)
+    result = account.run(*DRIFT, "--format", name)
+    assert (result.status, "NextYears" in result.out, "Novelty" in result.out) == (0, True, True)
+    assert name != "junit" or result.out.count("<skipped") == 2
+
+
+def test_revert_without_drift_names_the_gaps(account: Account) -> None:
+    account.cfn.deploy("Shop", {"Jobs": (QUEUE, account.url, {"NextYears": 1})})
+    assert "not compared: Jobs:NextYears" in account.run(*DRIFT, "--revert", "--yes").out
+
+
+@pytest.mark.parametrize("kind", ["DBInstance", "DBCluster"])
+def test_denied_secret_of_a_value_that_cannot_change_is_no_incident(
+    account: Account, requests: Requests, kind: str
+) -> None:
+    """By default, the CDK takes the user name from the secret as well."""
+    rds, is_cluster = account.client("rds"), kind == "DBCluster"
+    declared = {"Engine": "aurora-postgresql"} if is_cluster else {"Engine": "postgres"}
+    request = {**declared, f"{kind}Identifier": "db", "MasterUsername": "app", "MasterUserPassword": PASSWORD}
+    if is_cluster:
+        rds.create_db_cluster(**request)
+    else:
+        rds.create_db_instance(**request, DBInstanceClass="db.t4g.micro")
+    declared |= {"MasterUsername": REFERENCE.replace("password", "username"), "MasterUserPassword": REFERENCE}
+    account.cfn.deploy("Shop", {"Db": (f"AWS::RDS::{kind}", "db", declared)})
+    requests.errors["GetSecretValue"] = "AccessDeniedException"
+    (resource,) = account.scan().resources
+    assert (is_incomplete(resource), ("MasterUsername",) in [gap.path for gap in resource.gaps]) == (
+        False,
+        True,
+    )
 
 
 def test_write_only_secret_is_not_fetched(account: Account, requests: Requests) -> None:

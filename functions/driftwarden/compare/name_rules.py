@@ -116,6 +116,7 @@ HEADER_LISTS = frozenset(
     {
         "AccessControlAllowHeaders",
         "AllowHeaders",
+        "AllowMethods",
         "AllowedHeaders",
         "AllowedRequestHeaders",
         "AllowedResponseHeaders",
@@ -126,7 +127,7 @@ HEADER_LISTS = frozenset(
         "IncludedHeaders",
     }
 )
-"""Lists of HTTP header names, which are unordered and case-insensitive (RFC 9110, section 5.1)."""
+"""Unordered, case-insensitive lists of HTTP header names (RFC 9110, section 5.1) or CORS methods."""
 
 HEADER_NAMES = frozenset({("SingleHeader", "Name"), ("SingleQueryArgument", "Name")})
 """Paths of header and query argument names that AWS WAF stores in lowercase."""

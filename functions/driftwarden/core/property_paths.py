@@ -60,6 +60,15 @@ def iter_fields(value: Any) -> Iterator[tuple[str, Any]]:
     return (field for node in iter_nodes(value) if isinstance(node, Mapping) for field in node.items())
 
 
+def iter_leaves(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yield everything but maps, lists and keys with its path, which includes list indexes."""
+    if isinstance(value, Mapping | list):
+        for step, item in value.items() if isinstance(value, Mapping) else enumerate(value):
+            yield from iter_leaves(item, (*path, step))
+    else:
+        yield path, value
+
+
 def map_leaves(value: Any, convert: Callable[[Any], Any]) -> Any:
     """Return a copy of a JSON value with `convert` applied to everything but maps, lists and keys."""
     if isinstance(value, Mapping):

@@ -27,6 +27,7 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.remaining import list_remaining_drift
 from driftwarden.remediation.revert_jobs import RevertResult
 from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.reports.display import summarize_gaps
 from driftwarden.reports.next_steps import format_deletion_advice
 
 _MAX_NAMES: Final = 8
@@ -220,18 +221,18 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
         yield from render_not_compared(report)
         return
-    uncertain = [r for r in report.resources if r.cause is not None]
-    by_design = [r for r in report.resources if r.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
-    if not uncertain and not by_design:
+    if not (uncompared := list(render_not_compared(report))):
         has_ignored = any(
             f.suppression and f.suppression.kind is not SuppressionKind.ACCEPTANCE for f in report.findings
         )
         verdict = "All differences are ignored or not selected" if has_ignored else "No drift detected"
         yield StyledLine(f"{format_stack(report.ref)}: {verdict} — nothing to {verb}.", "good")
+        if gaps := summarize_gaps(report.resources):
+            yield StyledLine(f"  {gaps}", "warn")
         return
     headline = f"Comparison INCOMPLETE — nothing to {verb}, and that is NOT a clean bill of health"
     yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
-    yield from render_not_compared(report)
+    yield from uncompared
 
 
 def render_not_compared(report: StackReport) -> Iterator[StyledLine]:

@@ -19,7 +19,7 @@ from driftwarden.core.findings import (
 from driftwarden.core.formatting.change_summary import format_change_summary, summarize_change
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, NotComparedCause, SeverityLevel, StackRef
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SeverityLevel, StackRef
 
 SIDES: Final = ("expected", "live")
 IDENTIFIER_LABELS: Final = {
@@ -168,6 +168,11 @@ def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
     ]
     more = f" and {len(names) - _MAX_NAMED_GAPS:,} more" if len(names) > _MAX_NAMED_GAPS else ""
     return escape_controls(f"not compared: {', '.join(names[:_MAX_NAMED_GAPS])}{more}") if names else ""
+
+
+def list_unsupported(resources: Iterable[ResourceResult]) -> list[str]:
+    """Return a line for each resource that cannot be read at all."""
+    return [f"{format_resource(r)}: {r.reason}" for r in resources if r.outcome is Outcome.NOT_SUPPORTED]
 
 
 def list_warnings(warnings: Iterable[str], resources: Iterable[ResourceResult]) -> list[str]:

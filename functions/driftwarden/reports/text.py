@@ -206,10 +206,8 @@ def _is_nested(resource: ResourceResult) -> bool:
 
 def _format_summary(report: StackReport) -> StyledLine:
     """Format the summary line, with a check mark only for a complete, clean scan."""
-    drifted, deleted = (
-        _filter_by_outcome(report, Outcome.DRIFTED),
-        _filter_by_outcome(report, Outcome.DELETED),
-    )
+    drifted = _filter_by_outcome(report, Outcome.DRIFTED)
+    deleted = _filter_by_outcome(report, Outcome.DELETED)
     coverage = _format_coverage(report)
     if drifted or deleted:
         parts = [_format_count(drifted, "resource") + " drifted"] if drifted else []
@@ -243,25 +241,19 @@ def _format_stack(report: StackReport) -> str:
 def _format_coverage(report: StackReport) -> str:
     """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
     partly = [r for r in report.resources if r.cause is not None or _is_partly_compared(r)]
-    unsupported, skipped = (
-        _filter_by_outcome(report, Outcome.NOT_SUPPORTED),
-        _filter_by_outcome(report, Outcome.SKIPPED),
-    )
-    attempted = len(report.resources) - len(unsupported) - len(skipped)
-    fully_checked = attempted - len(partly)
+    unsupported = _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
+    skipped = _filter_by_outcome(report, Outcome.SKIPPED)
+    attempted = [r for r in report.resources if r.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)]
+    fully_checked = len(attempted) - len(partly)
     if partly:
         failed = sum(map(_is_uncompared, partly))
         kinds = [f"{len(partly) - failed} only partially compared"] if len(partly) > failed else []
         kinds += [f"{failed} not compared at all"] if failed else []
-        text = (
-            f"{fully_checked} of {attempted} resource{_get_plural_suffix(attempted)} fully checked "
-            f"({', '.join(kinds)})"
-        )
+        text = f"{fully_checked} of {_format_count(attempted, 'resource')} fully checked ({', '.join(kinds)})"
     elif attempted:
-        text = f"{attempted} resource{_get_plural_suffix(attempted)} checked"
+        text = f"{_format_count(attempted, 'resource')} checked"
     else:
-        total = len(report.resources)
-        text = f"0 of {total} resource{_get_plural_suffix(total)} checked"
+        text = f"0 of {_format_count(report.resources, 'resource')} checked"
     extra = [f"{len(unsupported)} unsupported"] if unsupported else []
     nested = list(filter(_is_nested, skipped))
     extra += [f"{len(skipped) - len(nested)} skipped"] if skipped != nested else []
@@ -273,8 +265,4 @@ def _format_coverage(report: StackReport) -> str:
 
 def _format_count(items: Iterable[object], noun: str) -> str:
     number = len(list(items))
-    return f"{number} {noun}{_get_plural_suffix(number)}"
-
-
-def _get_plural_suffix(number: int) -> str:
-    return "" if number == 1 else "s"
+    return f"{number} {noun}{'' if number == 1 else 's'}"

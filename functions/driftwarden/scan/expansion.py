@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
 
@@ -10,6 +10,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, Properties, ResourceState, UnknownValue
+from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_unknown, is_hidden
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
@@ -100,7 +101,7 @@ class _Expander:
         # A capture cannot overrule the definition, because it has no children or may contain an edit.
         children = {name: values[name] for name in expansion.children if name in values}
         captured = {k: v for k, v in (record.observed or {}).items() if k not in expansion.children}
-        texts = dict(_iter_texts(values, ()))
+        texts = {path: leaf for path, leaf in iter_leaves(values) if isinstance(leaf, str)}
         unknown = [self._explain(path, text) for path, text in texts.items() if has_unknown(text)]
         self.gaps += (Gap(path=value.path, reason=value.reason) for value in unknown)
         return replace(
@@ -145,11 +146,3 @@ def _reject_placeholders(text: str) -> None:
     """No deployment resolves references in an S3 object, so its author must not make a scan read a secret."""
     if REFERENCE_PREFIX in text or UNKNOWN_PREFIX in text:
         raise ValueUnavailable("the S3 object contains text that is reserved for dynamic references")
-
-
-def _iter_texts(value: Any, path: Path) -> Iterator[tuple[Path, str]]:
-    if isinstance(value, str):
-        yield path, value
-    elif isinstance(value, Mapping | list):
-        for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
-            yield from _iter_texts(item, (*path, key))

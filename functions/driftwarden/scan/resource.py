@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from typing import Any
 
-from driftwarden.aws.denials import (
-    format_key_advice,
-)
+from driftwarden.aws.denials import format_key_advice
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps
 from driftwarden.compare.explain import Decision
@@ -34,7 +31,7 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
-from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
@@ -341,17 +338,9 @@ def _find_withheld(live: Properties, context: ReadContext) -> list[Gap]:
             + format_key_advice(live.get("KmsKeyArn", "")),
             fixable=True,
         )
-        for path in _find_unknown_paths(live, ())
-        if not is_within(path, context.unmodeled_paths)
+        for path, leaf in iter_leaves(live)
+        if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, context.unmodeled_paths)
     ]
-
-
-def _find_unknown_paths(value: Any, path: Path) -> Iterator[Path]:
-    if value is UNKNOWN:
-        yield path
-    elif isinstance(value, Mapping):
-        for key, item in value.items():
-            yield from _find_unknown_paths(item, (*path, key))
 
 
 def build_uncompared_result(

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
 
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import UNKNOWN, NotComparedCause, Path, Properties
+from driftwarden.core.property_paths import iter_leaves
 from driftwarden.secrets.mask import SecretMask
 from driftwarden.secrets.redact import Redactor
 
@@ -49,12 +49,4 @@ class ResolvedBaseline:
 
     def list_unknown_paths(self) -> tuple[Path, ...]:
         """Return the paths of the values that `cause` leaves unknown. Their keys can contain secrets."""
-        return tuple(_iter_unknown_paths(self.values, ())) if self.cause else ()
-
-
-def _iter_unknown_paths(value: Any, path: Path) -> Iterator[Path]:
-    if value is UNKNOWN:
-        yield path
-    elif isinstance(value, Mapping | list):
-        for step, item in value.items() if isinstance(value, Mapping) else enumerate(value):
-            yield from _iter_unknown_paths(item, (*path, step))
+        return tuple(path for path, leaf in iter_leaves(self.values) if leaf is UNKNOWN) if self.cause else ()

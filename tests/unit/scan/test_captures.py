@@ -153,11 +153,18 @@ class TestDeployments:
         assert group.scan({"Name": "jobs", "GroupName": "default"}) == []
 
     @both_sources
-    def test_property_that_appears_with_a_new_setting_is_quiet(self, source: str) -> None:
+    def test_property_that_appears_with_a_related_setting_is_quiet(self, source: str) -> None:
+        group = watch(source, "ElastiCache::ReplicationGroup", {"Engine": "redis"})
+        declared = {"Engine": "redis", "TransitEncryptionEnabled": True, "SnapshotRetentionLimit": 1}
+        group.deploy(declared, declared | {"TransitEncryptionMode": "required", "SnapshottingClusterId": "a"})
+        assert group.scan() == group.scan() == []
+
+    @both_sources
+    def test_new_property_survives_the_deployment_of_an_unrelated_setting(self, source: str) -> None:
         schedule = watch(source, "Scheduler::Schedule", {"Name": "jobs"})
         declared = {"Name": "jobs", "ScheduleExpression": "rate(1 day)"}
-        schedule.deploy(declared, declared | {"StartDate": "2026-02-01T00:00:00Z"})
-        assert schedule.scan() == schedule.scan() == []
+        schedule.deploy(declared, declared | {"EndDate": "2026-02-01T00:00:00Z"})
+        assert schedule.scan() == schedule.scan() == ["EndDate"]
 
     @both_sources
     def test_changed_value_survives_the_deployment_of_another_property(self, source: str) -> None:
@@ -210,6 +217,7 @@ class TestFieldsThatAppearLater:
             ("Events::Rule", {"Name": "jobs"}, {"LaunchedToday": "on"}),
             ("Events::Rule", {"Name": "jobs"}, {"Arn": "arn:aws:events:us-east-1:111122223333:rule/jobs"}),
             ("Events::Rule", {"Name": "jobs"}, {"State": "ENABLED"}),
+            ("Events::EventBus", {"Name": "jobs"}, {"LogConfig": {"IncludeDetail": "NONE", "Level": "OFF"}}),
             ("Lambda::Function", {"Timeout": 5}, {"EphemeralStorage": {"Size": 512}}),
             ("Lambda::Function", {"Timeout": 5}, {"SnapStart": {"ApplyOn": "None"}}),
             ("EC2::Instance", {"ImageId": "ami-1"}, {"PrivateIpAddress": "10.0.0.4"}),
@@ -228,6 +236,9 @@ class TestFieldsThatAppearLater:
         assert resource.scan(declared | later) == resource.scan() == []
         resource.deploy(declared | TAGS, declared | later | TAGS)
         assert resource.scan() == []
+        resource, setting = watch(source, kind, declared), {"Description": "New"}
+        resource.deploy(declared | setting, declared | later | setting)
+        assert resource.scan() == resource.scan() == []
 
     def test_generated_id_may_change_with_a_rollback(self) -> None:
         rule = {key: value for key, value in TIDY.items() if key != "Id"}

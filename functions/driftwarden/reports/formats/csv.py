@@ -45,13 +45,13 @@ _MAX_CELL_LENGTH: Final = 32_000
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
-    """Render one row per finding, with the byte-order mark that Excel needs to detect UTF-8."""
+    """Render one row per finding or gap, with the byte-order mark that Excel needs to detect UTF-8."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
     writer.writerow(COLUMNS)
-    for entry in (entry for scan in scans for entry in build_entries(scan) if "key" in entry):
+    for entry in (entry for scan in scans for entry in build_entries(scan)):
         cells = entry | {name: dumps(entry[name]).decode() for name in SIDES if name in entry}
-        cells["controls"] = " ".join(entry["controls"])
+        cells["controls"] = " ".join(entry.get("controls", ()))
         writer.writerow(_escape_cell(cells.get(name, "")) for name in COLUMNS)
     return b"\xef\xbb\xbf" + text.getvalue().encode()
 

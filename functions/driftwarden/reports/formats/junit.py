@@ -1,6 +1,6 @@
 """JUnit XML output with one test suite per stack and one test case per resource.
 
-Drift is a failure, and a gap that the user can clear is an error. Other gaps are listed as output.
+Drift is a failure, and a gap that the user can clear is an error. A case with other gaps is skipped.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
     elif findings or resource.outcome in _SKIP_MESSAGES:
         message = _SKIP_MESSAGES.get(resource.outcome, "findings are suppressed")
         ET.SubElement(case, "skipped", message=escape_controls(resource.reason) or message)
-    elif resource.cause:
+    elif resource.cause or resource.gaps:
         ET.SubElement(case, "skipped", message="not fully compared")
     if gaps := list_quiet_gaps(resource):
         ET.SubElement(case, "system-out").text = "\n".join(format_gap(resource, gap) for gap in gaps)

@@ -15,6 +15,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.reports.display import (
     format_difference,
     format_id,
+    list_unsupported,
     list_warnings,
     sort_findings,
     summarize_gaps,
@@ -95,7 +96,7 @@ def _format_notes(scan: ScanReport) -> Iterator[str]:
         )
     yield from (
         f"- {stack}: {escape_markup(shorten(text, _MAX_TEXT_LENGTH))}"
-        for text in list_warnings(scan.warnings, scan.resources)
+        for text in list_warnings(scan.warnings, scan.resources) + list_unsupported(scan.resources)
     )
 
 

@@ -15,6 +15,7 @@ from driftwarden.reports.display import (
     format_description,
     format_gap,
     list_quiet_gaps,
+    list_unsupported,
     list_warnings,
     sort_findings,
 )
@@ -135,7 +136,7 @@ def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
         )
     yield from (
         _build_notification(f"{scan.stack} ({scan.region}): {text}")
-        for text in list_warnings(scan.warnings, scan.resources)
+        for text in list_warnings(scan.warnings, scan.resources) + list_unsupported(scan.resources)
     )
 
 

@@ -51,6 +51,7 @@ _AUTHORIZER_FIELDS: Final = (
     "type",
 )
 _TTL: Final = "AuthorizerResultTtlInSeconds"
+_TOP_LEVEL_SECURITY: Final = format_unknown("API Gateway may ignore or apply the top-level security")
 _MAX_SHARED_CHARACTERS: Final = 4_000_000
 """Limits the parts that operations share, through which a small document can define a huge API."""
 _MAX_REASON_LENGTH: Final = 300
@@ -131,7 +132,7 @@ class OpenApiDefinition:
         return base if mode == "prepend" else base.partition("/")[2]
 
     def list_authorizers(self) -> dict[str, Any]:
-        """Return the authorizers by name. An import also creates those that no operation uses."""
+        """Return the authorizers by name, including those that no operation uses."""
         found = {name: get_or_unknown(self._convert_scheme, scheme) for name, scheme in self._schemes.items()}
         return {name: authorizer for name, authorizer in found.items() if authorizer}
 
@@ -143,19 +144,17 @@ class OpenApiDefinition:
         return convert_authorizer(fields) if fields else {}
 
     def get_authorization(self, operation: Properties) -> dict[str, Any]:
-        """Return an operation's `AuthorizationType`, `ApiKeyRequired`, and authorizer with its scopes."""
-        inherited = self._convert_security(self._share(self.root.get("security", [])))
-        result = self._convert_security(operation["security"]) if "security" in operation else {}
+        """Return an operation's `AuthorizationType`, `ApiKeyRequired`, and authorizer with its scopes.
+
+        The Developer Guide ("Important notes") says that an import ignores the top-level security, but
+        recorded imports apply some of it. The fields that it would set are therefore unknown.
+        """
+        result = self._convert_security(operation.get("security"))
+        inherited = [] if "AuthorizationType" in result else self._share(self.root.get("security"))
         if kind := as_map(operation.get(f"{EXTENSION}auth")).get("type"):
             result.setdefault("AuthorizationType", as_text(kind).upper())
-        if inherited.get("ApiKeyRequired") and "security" not in operation:
-            result["ApiKeyRequired"] = format_unknown("API Gateway may ignore a top-level API key")
-        if "AuthorizationType" not in result and "AuthorizationType" in inherited:
-            if "security" in operation:
-                unknown = format_unknown("API Gateway may apply the top-level security to the operation")
-                inherited = dict.fromkeys(inherited.keys() - {"ApiKeyRequired"}, unknown)
-            result = inherited | result
-        return {"AuthorizationType": "NONE", "ApiKeyRequired": False} | result
+        unknown = dict.fromkeys(self._convert_security(inherited), _TOP_LEVEL_SECURITY)
+        return {"AuthorizationType": "NONE", "ApiKeyRequired": False} | unknown | result
 
     def _convert_security(self, requirements: Any) -> dict[str, Any]:
         """A name without a scheme, such as SAM's `NONE`, has no effect. The first authorizer is used."""

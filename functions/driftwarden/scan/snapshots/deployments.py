@@ -6,10 +6,11 @@ between two captures that no change to the template explains, so the earlier val
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import filterfalse
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.elements import (
@@ -33,6 +34,9 @@ from driftwarden.scan.snapshots.parts import iter_parts
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration
+
+_STEM: Final = re.compile(r"[A-Z][a-z]{2,5}")
+_GENERIC_STEMS: Final = frozenset({"Arn", "Config", "Enable", "Name", "Policy", "Settin", "Specif", "Type"})
 
 
 def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploymentSnapshot:
@@ -120,12 +124,11 @@ class DeploymentChange:
         self._encoder = encoder
         self._record = record = encoder.record
         redeclared = {name for name, _ in old.declarations.items() ^ new.declarations.items()}
-        derived = {name for name, sources in _get_derivations(record).items() if redeclared & set(sources)}
-        aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
         spec = get_declaration(record.resource_type)
+        derived = {k for k, sources in (spec.derived_from if spec else {}).items() if redeclared & {*sources}}
+        aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
         self._reset = redeclared.union(derived, aliases)
-        root = get_root_context(record.resource_type)
-        self._has_new_settings = not all(root.get_child(name).is_resource_tags for name in redeclared)
+        self._redeclared_stems = set(_STEM.findall(" ".join(redeclared))) - _GENERIC_STEMS
         self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}
         whole = derived.union(spec.reset_whole if spec else ())
         self._partly_reset = {name for name in redeclared - whole if digest_value([name]) in new.parts}
@@ -255,9 +258,15 @@ class DeploymentChange:
         ]
 
     def _is_side_effect(self, path: Path) -> bool:
-        """Services add properties when others are set, and `derived_from` lists only the known cases."""
         is_new = not path[1:] and path[0] not in (self._old.observed or ()) and not self._is_declared(path)
-        return is_new and self._is_read(path) and self._has_new_settings and not self._is_open(path)
+        return is_new and self._is_read(path) and self._is_related(str(path[0]))
+
+    def _is_related(self, name: str) -> bool:
+        """Return whether a new property may come with a deployed one, beyond the cases in `derived_from`.
+
+        In recorded responses the two share a word, as `TransitEncryptionMode` and `TransitEncryptionEnabled`.
+        """
+        return not (self._redeclared_stems.isdisjoint(_STEM.findall(name)) or self._is_open((name,)))
 
     def _list_removed(self) -> list[Path]:
         """A declared value that was removed would otherwise look like one that cdkd does not capture."""
@@ -284,8 +293,8 @@ class DeploymentChange:
         earlier = capture = self._record.baseline
         for path, value in values.items():
             earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
-        if not self._has_new_settings:
-            earlier = {**dict.fromkeys(capture), **earlier}  # See `CaptureComparison.iter_changes`.
+        # See `CaptureComparison.iter_changes`.
+        earlier = {**dict.fromkeys(filterfalse(self._is_related, capture)), **earlier}
         record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
         result = compare(record, earlier, capture, context)
         differing = [change.path for change in (*result.changes, *result.undeclared)]
@@ -303,8 +312,3 @@ class DeploymentChange:
         if isinstance(value, list) and isinstance(captured, list):
             return [item for item in value if item in captured]
         return captured
-
-
-def _get_derivations(record: ResourceState) -> Mapping[str, tuple[str, ...]]:
-    spec = get_declaration(record.resource_type)
-    return spec.derived_from if spec else {}

@@ -1,7 +1,7 @@
 """Detects changes at the paths whose declared value is unknown, by hashing what earlier scans saw there.
 
 An unknown value matches anything, so the comparison with the template cannot see these changes. A value that
-depends on a reference or a lookup can become unknown at any time, so it is hashed while it is still known.
+depends on a reference, a lookup or an S3 object can become unknown at any time, so it is hashed while known.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Source
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.property_paths import iter_nodes, overlaps
+from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
@@ -59,6 +60,11 @@ class UnresolvedValueTracker:
             offline = resolve_baseline(self._offline_record, self._scanner.state, OfflineResolver())
             tracked = self._index_unresolved(result, offline.values)
             tracked |= {path: item for path, item in unknown.items() if not overlaps(path, tracked)}
+        spec, declared = get_declaration(self._record.resource_type), self._record.properties
+        for expansion in spec.expansions if spec else ():
+            if not declared.keys().isdisjoint(expansion.s3_sources):
+                defined = {name: UNKNOWN for name in expansion.targets if name not in declared}
+                tracked = self._index_unresolved(result, defined) | tracked
         reported, found = [item.path for item in result.differences], []
         keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
         unclaimed = {key: entry for key, entry in self._stored.items() if key not in keys.values()}
@@ -179,6 +185,4 @@ def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
 
 
 def _has_unknown(value: Any) -> bool:
-    if isinstance(value, Mapping | list):
-        return any(map(_has_unknown, value.values() if isinstance(value, Mapping) else value))
-    return value is UNKNOWN
+    return any(node is UNKNOWN for node in iter_nodes(value))

@@ -102,10 +102,11 @@ class TestJsonLines:
 
 
 class TestCsv:
-    def test_one_row_per_finding(self, scan: ScanReport) -> None:
+    def test_one_row_per_finding_or_gap(self, scan: ScanReport) -> None:
         rows = list(csv.DictReader(io.StringIO(render("csv", scan).removeprefix("\ufeff"), newline="")))
         assert tuple(rows[0]) == COLUMNS
-        assert [row["logicalId"] for row in rows] == ["Url", "Topic", "Orders", "Orders"]
+        assert [row["logicalId"] for row in rows[:4]] == ["Url", "Topic", "Orders", "Orders"]
+        assert [row["kind"] for row in rows[4:]] == ["notCompared", "gap", "gap"]
         assert rows[2]["expected"] == "30"
 
     def test_no_cell_is_a_formula(self, hostile: ScanReport) -> None:
@@ -160,13 +161,13 @@ class TestJunit:
             "Db": ["error"],
             "Odd": ["skipped"],
             "Orders": ["failure"],
-            "Quiet": ["system-out"],
+            "Quiet": ["skipped", "system-out"],
             "Topic": ["failure"],
             "Tuned": ["skipped"],
             "Url": ["failure"],
         }
         counted = {name: suite.get(name) for name in ("tests", "failures", "errors", "skipped")}
-        assert counted == {"tests": "8", "failures": "3", "errors": "1", "skipped": "3"}
+        assert counted == {"tests": "8", "failures": "3", "errors": "1", "skipped": "4"}
 
     def test_failure_includes_difference(self, scan: ScanReport) -> None:
         root = ET.fromstring(render("junit", scan))  # noqa: S314 - our own

@@ -115,7 +115,8 @@ def _expand(source: ExpansionInput) -> Properties:
         values["BinaryMediaTypes"] = get_or_unknown(
             _add_media_types, declared.get("BinaryMediaTypes"), media_types
         )
-    if endpoints := select_fields(endpoint, "vpcEndpointIds"):
+    kind = as_map(declared.get("Parameters")).get("endpointConfigurationTypes")
+    if endpoints := select_fields({**endpoint, "types": kind and [kind]}, "types", "vpcEndpointIds"):
         values["EndpointConfiguration"] = endpoints | dict(as_map(declared.get("EndpointConfiguration")))
     return values
 

@@ -6,6 +6,8 @@ from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import Properties
+from driftwarden.core.property_paths import get_value
+from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZERS, LIST_ROUTES, identify_route
 from driftwarden.resources.spec.children import ChildRead, list_call
 from driftwarden.resources.spec.converters import to_camel_case
@@ -75,11 +77,13 @@ def _expand(source: ExpansionInput) -> Properties:
         if method:
             key = "$default" if is_default else f"{method}:{path}"
             routes[key] = get_or_unknown(_expand_route, definition, operation)
-    root = definition.root
+    root, authorizers = definition.root, definition.list_authorizers()
+    for name in authorizers.keys() - {get_value(route, ("Authorizer",)) for route in routes.values()}:
+        authorizers[name] = format_unknown("an import may skip an authorizer that no route names")
     definition.skip_extensions(root, "cors", "endpoint-configuration", "importexport-version")
     values = definition.finish(
         CorsConfiguration=get_or_unknown(lambda: select_fields(as_map(root.get(f"{EXTENSION}cors")), *_CORS)),
-        DefinedAuthorizers=definition.list_authorizers(),
+        DefinedAuthorizers=authorizers,
         DefinedRoutes=routes,
         Description=definition.get_info("description"),
         DisableExecuteApiEndpoint=definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),

@@ -91,6 +91,7 @@ INTEGRATION = ResourceType(
     service="apigatewayv2",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetIntegration", {"ApiId": API_ID, "IntegrationId": "{id}"}),),
+    derived_from={"PassthroughBehavior": ("IntegrationType",)},
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
         "ConnectionId": Prop(write=_INTEGRATION),

@@ -310,6 +310,7 @@ USER_POOL = ParentType(
         "EmailVerificationMessage": ("VerificationMessageTemplate",),
         "EmailVerificationSubject": ("VerificationMessageTemplate",),
         "SmsVerificationMessage": ("VerificationMessageTemplate",),
+        "WebAuthnFactorConfiguration": ("EnabledMfas", "MfaConfiguration"),
     },
     properties={
         "AccountRecoverySetting": Prop(

@@ -182,7 +182,12 @@ EVENT_BUS = ParentType(
             unset=ABSENT,
             warn="senders and archives without access to that key fail",
         ),
-        "LogConfig": Prop(non_empty(pick("IncludeDetail", "Level")), write=_BUS),
+        "LogConfig": Prop(
+            non_empty(pick("IncludeDetail", "Level")),
+            write=_BUS,
+            initial_value={"IncludeDetail": "NONE", "Level": "OFF"},
+            evidence=RECORDED,
+        ),
         "Name": Prop(),
         "Policy": Prop(
             non_empty(json_document),
