@@ -8,11 +8,15 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import UNSUPPORTED_REASON
+from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.cloud_control import Patch
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings, plan_patch
+from driftwarden.resources.spec.types import Prop
+from driftwarden.resources.spec.warnings import RevertWarning
 from tests.support.scanners import make_record
 
 
@@ -139,3 +143,37 @@ def test_dependent_that_cloud_control_cannot_send_blocks_its_cause(monkeypatch: 
     live = {"EvaluationPeriods": 5, "DatapointsToAlarm": 3}
     patch = plan_patch(record, build_desired(live, {"EvaluationPeriods": 2}), live)
     assert patch.refused == {"EvaluationPeriods": "it cannot be sent"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "unreadable", "is_refused"),
+    [
+        ("SQS::Queue", "RedrivePolicy", ("RedrivePolicy", "New"), True),
+        ("SQS::Queue", "DelaySeconds", ("New",), False),
+        ("Athena::WorkGroup", "Description", ("New",), True),
+        ("Scheduler::Schedule", "Description", ("New",), True),
+        ("Scheduler::Schedule", "Description", ("Target", "New"), True),
+        ("Scheduler::Schedule", "Description", ("Other", "New"), False),
+        ("SSM::Parameter", "Description", ("New",), True),
+        ("SSM::Parameter", "Tags", ("New",), False),
+    ],
+)
+def test_write_that_may_reset_an_unreadable_value_is_refused(
+    monkeypatch: pytest.MonkeyPatch, kind: str, name: str, unreadable: tuple[str, ...], is_refused: bool
+) -> None:
+    gaps = [Gap(path=unreadable, reason=UNSUPPORTED_REASON), Gap(path=(name,), reason="it is write-only")]
+    monkeypatch.setattr("driftwarden.remediation.preconditions.find_gaps", lambda *_: gaps)
+    _, reason = list_blockers(kind, {name: "edited"}, {name: "declared"}).get(name, (None, ""))
+    assert reason.startswith(f"the update would also replace {'.'.join(unreadable)},") is is_refused
+    assert is_refused or "would also replace" not in reason
+
+
+def test_rule_that_the_live_value_already_meets_refuses_but_does_not_warn(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    rule = RevertWarning("it is short", lambda desired, _: desired < 60)
+    declared = {"DelaySeconds": Prop(warn=rule, refuse=rule)}
+    monkeypatch.setattr("driftwarden.remediation.preconditions.get_declared_properties", lambda _: declared)
+    live, reverted = {"DelaySeconds": 20}, {"DelaySeconds": 10}
+    assert list_warnings(make_record("SQS::Queue", {}), build_desired(live, reverted), live) == ()
+    assert list_blockers("SQS::Queue", live, reverted).keys() == {"DelaySeconds"}

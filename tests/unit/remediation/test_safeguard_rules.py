@@ -215,3 +215,13 @@ def test_masked_value_is_lost_unless_it_is_written_back(
     result, _ = scan(record, {"Environment": {"Variables": {"STAGE": "a", **live}}})
     (difference,) = result.differences
     assert loses_masked_value(result, difference, written) is is_lost
+
+
+def test_referenced_secret_is_not_lost() -> None:
+    declared = {"Environment": {"Variables": {"STAGE": "a"}}}
+    record = make_record("Lambda::Function", declared, declared)
+    result, _ = scan(record, {"Environment": {"Variables": {"STAGE": "a", "DB_PASSWORD": SECRET}}})
+    assert result.resolved_baseline
+    baseline = replace(result.resolved_baseline, originals={SECRET: "***"})
+    (difference,) = result.differences
+    assert not loses_masked_value(replace(result, resolved_baseline=baseline), difference, {})
