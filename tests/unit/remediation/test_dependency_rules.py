@@ -41,7 +41,7 @@ def complete(monkeypatch: pytest.MonkeyPatch) -> Complete:
 def test_dependent_value_is_written_with_the_revert(complete: Complete) -> None:
     update = complete({"Limits": {"Size": 9, "Count": 2}}, depend("Limits.Size", value=1))
     assert update.desired.values == {"Mode": "declared", "Limits": {"Size": 1, "Count": 2}}
-    assert (update.desired.drifted, update.omitted) == ({"Mode", "Limits"}, frozenset())
+    assert (update.desired.drifted, update.omitted) == (frozenset({"Mode", "Limits"}), frozenset())
     (dependent,) = update.dependents
     assert (dependent.live, dependent.value, dependent.causes) == (9, 1, (("Mode",),))
 
@@ -55,7 +55,7 @@ def test_dependency_does_not_overwrite_a_planned_value(complete: Complete, value
 
 def test_field_that_the_revert_empties_is_left_out_of_the_request(complete: Complete) -> None:
     update = complete({"Key": "alias/own"}, depend("Key"), Key="")
-    assert (update.dependents, update.omitted) == ([], {"Key"})
+    assert (update.dependents, update.omitted) == ([], frozenset({"Key"}))
 
 
 def test_removed_and_automatic_fields_are_left_out_of_the_request(complete: Complete) -> None:

@@ -13,7 +13,6 @@ from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.remediation.approval.documents import (
     Decision,
     PlanDocument,
-    RemainingDrift,
     RunStatus,
     VerificationStatus,
 )
@@ -30,6 +29,7 @@ from driftwarden.remediation.approval.rules import (
     verify_resources,
 )
 from driftwarden.remediation.plan_models import PlannedResource, RevertStatus
+from driftwarden.remediation.remaining import RemainingDrift
 from tests.unit.remediation.approval.conftest import EXECUTION, NOW, make_resource
 
 Make = Callable[..., Any]
