@@ -14,7 +14,7 @@ from driftwarden.remediation.permissions import (
     list_write_actions,
 )
 from driftwarden.remediation.update import list_write_operations
-from driftwarden.resources.registry import find_parent_type, get_declaration, list_types
+from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -153,6 +153,9 @@ def format_type_support(support: TypeSupport) -> Iterator[str]:
         yield f"  additions: {name} ({description})"
     if support.removal_actions:
         yield f"  removal permissions: {', '.join(support.removal_actions)}"
+    if recreation := find_recreation(support.name):
+        calls = (call.operation for write in recreation.writes for call in list_write_operations(write))
+        yield "  if deleted, put back by " + ", ".join(name for name in calls if "Delete" not in name)
     if not support.writes:
         yield "  cannot be reverted in place"
         return

@@ -41,7 +41,7 @@ def apply_sdk_calls(
     A parameter is tied to a property by the type's declared writes, or else by name. A name does not prove
     that the call sets the property, so its value is expected in place of another only if it is a policy.
     """
-    calls = [call for call in list_sdk_calls(context) if _updates_resource(call, record, context.region)]
+    calls = [call for call in list_sdk_calls(context) if updates_resource(call, record, context.region)]
     if not calls:
         return baseline
     differ = ResourceDiffer.from_record(record, baseline, context)
@@ -90,7 +90,8 @@ def _add_elements(
     )
 
 
-def _updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:
+def updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:
+    """Return whether a call addresses a resource, so that `apply_sdk_calls` considers it."""
     if call.region not in ("", region):
         return False
     # The SDKs and CloudFormation name services differently, as in CloudWatchLogs and Logs.

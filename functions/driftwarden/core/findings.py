@@ -75,7 +75,7 @@ class Finding:
     Attributes:
         id: Names the finding in commands (see `finding_ids`). Empty in reports of version 0.2.0.
         path: Unique within the resource, and empty if it was deleted. A list element's ends with its key.
-        revertible: False if the expected value is known only from a snapshot, or the resource was deleted.
+        revertible: False for a text that only a snapshot has, and for a deletion that no revert undoes.
         since: When the snapshot that supplies the expected value was taken (ISO 8601, UTC).
         seen_as_drift: For a template mismatch, whether a scan reported it before a deploy captured it.
         awaits_deployment: Whether another stack's running deployment may explain it.

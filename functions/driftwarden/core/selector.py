@@ -68,10 +68,12 @@ class ResourceSelector:
         )
 
     def names(self, logical_id: str, path: Path) -> bool:
-        """Return whether a path itself is selected, rather than only an ancestor or its resource."""
-        return any(
-            len(own) == len(path) and matches_path(own, path) for own in self.paths.get(logical_id, ())
-        )
+        """Return whether a path itself is selected, rather than only an ancestor or its resource.
+
+        The empty path is that of a deleted resource, which its logical id selects.
+        """
+        selected = (self.paths[logical_id] or ((),)) if logical_id in self.paths else ()
+        return any(len(own) == len(path) and matches_path(own, path) for own in selected)
 
     def describe_unmatched(self, findings: Collection[Finding]) -> Iterator[str]:
         """Yield a message for each selected path without a finding, suggesting an ancestor that has one."""

@@ -19,6 +19,7 @@ from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.deleted_resources import DeletionChecker
 from driftwarden.remediation.dependents import Dependent
 from driftwarden.remediation.digest import compute_values_digest
 from driftwarden.remediation.plan_models import (
@@ -32,8 +33,10 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
 from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
+from driftwarden.remediation.target_values import has_replacement
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.stack import SnapshotComparer
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.physical_ids import mask_physical_id
@@ -50,13 +53,20 @@ class ItemBuilder:
     An item that the scan's selector `only` names needs no second selection.
     """
 
-    def __init__(self, result: ResourceScanResult, scanner: ResourceScanner, only: ResourceSelector) -> None:
+    def __init__(
+        self,
+        result: ResourceScanResult,
+        scanner: ResourceScanner,
+        only: ResourceSelector,
+        compare_snapshot: SnapshotComparer | None = None,
+    ) -> None:
+        self.deletions = DeletionChecker(scanner, compare_snapshot)
         self.risks: list[PlanRisk] = []
         self._result = result
         self._only = only
         self._scanner = scanner
         self._account = scanner.context.account_id or ""
-        self._safeguards = SafeguardFinder(result, scanner)
+        self._safeguards = SafeguardFinder(result, scanner, self.deletions)
 
     def is_named(self, difference: Difference) -> bool:
         """Return whether the scan selects a difference by its own path."""
@@ -84,15 +94,19 @@ class ItemBuilder:
         self, difference: Difference, method: RemovalMethod, dependents: Sequence[Dependent]
     ) -> PlannedRemoval:
         """Build the item for a removal. `method` must be redacted."""
-        finding, removed = self._result.redact(difference), replace(difference, expected=ABSENT)
-        safeguard = None if method.cannot else self._assess(removed, ABSENT, dependents, removal=True)
+        is_replaced = has_replacement(difference) and not method.cannot
+        finding = self._result.redact(difference)
+        removed = difference if is_replaced else replace(difference, expected=ABSENT)
+        safeguard = (
+            None if method.cannot else self._assess(removed, removed.expected, dependents, removal=True)
+        )
         warnings = tuple(text for text in method.warnings if not safeguard or text != safeguard.consequence)
         fields = self._describe(finding, safeguard) | self._describe_dependents(dependents)
         if not method.cannot:
             fields |= self._describe_follow_ups(difference)
             fields |= self._rate_snapshot_value(removed, fields, removal=True)
         removal = PlannedRemoval.from_finding(
-            replace(finding, expected=NO_VALUE),
+            finding if is_replaced else replace(finding, expected=NO_VALUE),
             how=method.how,
             cannot=method.cannot,
             warnings=warnings,
@@ -144,7 +158,7 @@ class ItemBuilder:
     def _describe_follow_ups(self, difference: Difference) -> dict[str, Any]:
         record, context = self._result.record, self._scanner.context
         declaration = get_declaration(record.resource_type)
-        if declaration is None or declaration.follow_up is None:
+        if declaration is None or declaration.follow_up is None or not difference.path:
             return {}
         stack, name = _MaskedLookup(context), str(difference.path[0])
         steps = declaration.follow_up.list_steps(name, stack.mask(record), stack, context.region)
@@ -154,21 +168,26 @@ class ItemBuilder:
         self, difference: Difference, written: Any, dependents: Sequence[Dependent], *, removal: bool
     ) -> Safeguard | None:
         record, path = self._result.record, format_path(difference.printed_path)
-        changes = [difference, *(_to_difference(item) for item in dependents if item.value is not UNKNOWN)]
+        own = (
+            [difference]
+            if difference.path
+            else [Difference(path=(k,), expected=v) for k, v in written.items()]
+        )
+        changes = [*own, *(_to_difference(item) for item in dependents if item.value is not UNKNOWN)]
         rated = [
             (severity.level, severity.reason)
             for change in changes
             for severity in classify_update(record, change.path, change.live, change.expected)
         ]
-        if safeguard := self._safeguards.find(difference):
-            rated.append((safeguard.level, safeguard.consequence))
+        safeguards = self._safeguards.list_all(difference)
+        rated += ((safeguard.level, safeguard.consequence) for safeguard in safeguards)
         if loses_masked_value(self._result, difference, written):
             rated.append((SeverityLevel.MEDIUM, _LOST_VALUE))
         self.risks += (
             PlanRisk(logical_id=record.logical_id, path=path, removal=removal, severity=level, reason=reason)
             for level, reason in rated
         )
-        return safeguard
+        return next((safeguard for safeguard in safeguards if safeguard.reason), None)
 
     def _describe(self, finding: Finding, safeguard: Safeguard | None = None) -> dict[str, Any]:
         fields: dict[str, Any] = {"severity": finding.severity.level, "reason": finding.severity.reason}

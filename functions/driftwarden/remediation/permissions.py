@@ -176,7 +176,7 @@ def _list_requests(spec: ResourceType) -> tuple[Call | BatchRead | Write, ...]:
 
 
 def _list_writes(spec: ResourceType) -> list[Write]:
-    return [request for write in spec.writes for request in list_write_operations(write)]
+    return [request for write in spec.all_writes for request in list_write_operations(write)]
 
 
 def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
@@ -185,7 +185,7 @@ def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
         if spec is not None or should_read(name):
             yield spec or CLOUD_CONTROL_TYPE
         if spec is None and (declaration := get_declaration(name)):
-            yield from filter(None, (declaration if declaration.writes else None, declaration.supplement))
+            yield from filter(None, (declaration if declaration.all_writes else None, declaration.supplement))
 
 
 def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:

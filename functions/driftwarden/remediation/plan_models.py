@@ -144,7 +144,10 @@ class PlanItem(ExtensibleModel):
 
 
 class PlannedChange(PlanItem):
-    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
+    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent.
+
+    The path is empty if a deleted attachment is put back.
+    """
 
     from_: Redacted = Field(default=_NULL, alias="from")
     to: Redacted = _NULL
@@ -248,9 +251,13 @@ class RemovalMethod(NamedTuple):
 
 
 class PlannedRemoval(PlanItem):
-    """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`)."""
+    """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`).
+
+    `to` is given if the earlier or initial value takes its place.
+    """
 
     from_: Redacted = Field(default=_NULL, alias="from")
+    to: Redacted = _NULL
     how: str
     cannot: str
     warnings: tuple[str, ...]

@@ -18,7 +18,7 @@ from driftwarden.core.findings import Kind, ResourceResult, Source
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, Path
-from driftwarden.core.property_paths import iter_strings, overlaps
+from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.remediation import preconditions
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties, add_expected_values, build_desired
@@ -37,6 +37,7 @@ from driftwarden.remediation.plan_models import (
     sort_by_severity,
 )
 from driftwarden.remediation.preconditions import Blocker
+from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blocker, plan_removal
 from driftwarden.remediation.risks import rate_plan, sort_risks
 from driftwarden.remediation.scope import is_removal, is_requested, list_written_paths
@@ -45,8 +46,8 @@ from driftwarden.remediation.snapshot_values import (
     describe_earlier_value,
     find_snapshot_refusal,
     is_from_snapshot,
-    prefer_declared,
 )
+from driftwarden.remediation.target_values import choose_target
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
@@ -143,19 +144,20 @@ def plan_resource(
         settings: The scan's settings, which decide what counts as drift.
         paths: Narrows the plan to the findings at these printed paths.
     """
+    result = prepare_recreation(result, scanner)
     record, resource, baseline = result.record, result.resource, result.resolved_baseline
     physical_id = scanner.resolver.redactor.redact_text(mask_physical_id(record, scanner.state.records))
     refuse = partial(_build_refusal, resource, physical_id)
-    if resource.outcome is Outcome.DELETED:
+    if resource.outcome is Outcome.DELETED and baseline is None:
         advice = format_deletion_advice(scanner.state.ref, record.resource_type)
         return None, [refuse(RefusalKind.DELETED, f"the resource was deleted. {advice}")]
-    builder = ItemBuilder(result, scanner, settings.only)
+    builder = ItemBuilder(result, scanner, settings.only, settings.compare_snapshot)
     groups: defaultdict[Blocker | None, list[Difference]] = defaultdict(list)
-    differences = (prefer_declared(result, item) for item in result.differences)
+    differences = (choose_target(result, scanner, item) for item in result.differences)
     for item, finding in zip(differences, result.findings, strict=True):
         is_selected = is_requested(finding, settings) and (paths is None or finding.path in paths)
         if is_selected and not (item.revertible and is_removal(item, record)):
-            groups[_find_blocker(item, result, scanner)].append(item)
+            groups[_find_blocker(item, result, scanner, builder)].append(item)
     refusals = [
         refuse(*blocker, builder.build_refused(items)) for blocker, items in groups.items() if blocker
     ]
@@ -178,7 +180,7 @@ def plan_resource(
 
 
 def _find_blocker(
-    difference: Difference, result: ResourceScanResult, scanner: ResourceScanner
+    difference: Difference, result: ResourceScanResult, scanner: ResourceScanner, builder: ItemBuilder
 ) -> Blocker | None:
     """Return why a difference cannot be reverted, whatever the resource's type."""
     if difference.owner_stack:
@@ -190,8 +192,12 @@ def _find_blocker(
         return RefusalKind.UPDATE_NOT_SUPPORTED, _UNRECORDED_REASON + advice
     if difference.kind is Kind.ADDITION:
         return RefusalKind.LEFT_ALONE, _DELETED_ADDITION_REASON
-    reason = find_removal_blocker(result, scanner.state) if difference.expected is ABSENT else ""
+    is_lossy = (
+        difference.expected is ABSENT or not difference.path
+    )  # An acceptance may have narrowed a grant.
+    reason = find_removal_blocker(result, scanner.state) if is_lossy else ""
     reason = reason or find_snapshot_refusal(result, scanner, difference)
+    reason = reason or builder.deletions.find_refusal(result.record, difference)
     return (RefusalKind.REFUSED, reason) if reason else None
 
 
@@ -220,6 +226,9 @@ class _ResourcePlanner:
         recorded_keys = expected.keys() | record.properties.keys()
         from_snapshot = [item for item in differences if is_from_snapshot(result, item)]
         own = [item for item in differences if item not in from_snapshot]
+        self.is_recreation = result.resource.outcome is Outcome.DELETED
+        if self.is_recreation:
+            own = [Difference(path=(name,)) for name in record.properties]
         paths = [item.path for item in own if item.path[0] in recorded_keys]
         self.unrecorded = [item.printed_path for item in own if item.path[0] not in recorded_keys]
         ignored = frozenset(item.path for item in result.differences if item.suppression)
@@ -241,7 +250,7 @@ class _ResourcePlanner:
     def plan(self) -> ResourcePlan:
         if reason := self._explain_lost_masks():
             return None, [self._refuse(RefusalKind.UNRESOLVABLE, reason)]
-        if self.desired.drifted:
+        if self.desired.drifted and not (self.is_recreation and self.refused):
             return self._build_step(), list(self._iter_property_refusals())
         if not self.refused:
             return None, [self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())]
@@ -271,7 +280,8 @@ class _ResourcePlanner:
         """Reset blocked properties to their live values and return the blockers by name."""
         desired = self.desired
         blockers = {name: (RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
-        blockers |= preconditions.find_blockers(self.record, desired, self.live, self.context)
+        if not self.is_recreation:
+            blockers |= preconditions.find_blockers(self.record, desired, self.live, self.context)
         for name in blockers.keys() & desired.drifted:
             if name in self.live:
                 desired.values[name] = self.live[name]
@@ -299,7 +309,7 @@ class _ResourcePlanner:
             properties=tuple(sorted(desired.drifted | (complete.desired.drifted - complete.omitted))),
             changes=sort_by_severity(
                 self.builder.build_change(
-                    item, desired.values.get(str(item.path[0])), complete.list_caused_by(item.path)
+                    item, get_value(desired.values, item.path[:1]), complete.list_caused_by(item.path)
                 )
                 for item in reverted
             ),
@@ -314,11 +324,14 @@ class _ResourcePlanner:
     def _iter_warnings(self, reverted: Iterable[Difference], complete: DesiredProperties) -> Iterator[str]:
         if self.acceptances_error:
             yield _ACCEPTANCES_WARNING
-        yield from preconditions.list_warnings(self.record, complete, self.live)
-        yield from preconditions.plan_patch(self.record, complete, self.live).warnings
+        if unread := ", ".join(sorted(self.builder.deletions.unread)):
+            yield f"a value names {unread}, which could not be read and may no longer exist"
+        if not self.is_recreation:
+            yield from preconditions.list_warnings(self.record, complete, self.live)
+            yield from preconditions.plan_patch(self.record, complete, self.live).warnings
         yield from list_conflict_warnings(self.record, self.desired, self.context)
         for item in reverted:
-            path = format_path(item.printed_path)
+            path = format_path(item.printed_path) or self.record.logical_id
             if item.kind is Kind.TEMPLATE_MISMATCH:
                 yield f"{path}: template mismatch; a deploy left this value in place"
             if self.record.has_lossy_text and has_new_question_mark(item.expected, item.live):

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import find_collection, get_property
+from driftwarden.compare.elements import find_collection, get_property, replace_element
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
@@ -21,6 +21,7 @@ from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.keyed_lists import get_element_name, index_entries
 from driftwarden.core.model import ABSENT, Path, ResourceState, StackState
@@ -40,7 +41,8 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings, plan_patch
 from driftwarden.remediation.scope import is_removal
-from driftwarden.remediation.snapshot_values import find_snapshot_refusal
+from driftwarden.remediation.snapshot_values import find_snapshot_refusal, is_initial
+from driftwarden.remediation.target_values import choose_target, has_replacement
 from driftwarden.remediation.update import is_unset, list_write_operations
 from driftwarden.resources.registry import select_reader
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -71,7 +73,7 @@ class ResolvedRemoval:
     """A planned removal with its risks, and its unredacted edits by printed path. Never stored."""
 
     removal: RemovableResource
-    edits: Mapping[Path, _RemovalEdit] = field(repr=False)
+    edits: Mapping[Path, _RemovalEdit | _ValueEdit] = field(repr=False)
     risks: Sequence[PlanRisk]
 
     def apply(self, desired: DesiredProperties, paths: Iterable[Path]) -> DesiredProperties:
@@ -95,20 +97,24 @@ def plan_removal(
     A value that the resource's `step` already shows as a dependent change is not listed again.
     """
     shown = [parse_path(item.path) for change in (step.changes if step else ()) for item in change.dependents]
-    differences = [item for item in _iter_undeclared(result) if not is_within(item.path, shown)]
+    differences = [item for item in _iter_undeclared(result, scanner) if not is_within(item.path, shown)]
     if not differences or result.resolved_baseline is None:
         return None
     builder = ItemBuilder(result, scanner, only)
     return _RemovalPlanner(result, result.resolved_baseline, scanner).plan(differences, builder)
 
 
-def _iter_undeclared(result: ResourceScanResult) -> Iterator[Difference]:
+def _iter_undeclared(result: ResourceScanResult, scanner: ResourceScanner) -> Iterator[Difference]:
     """Yield the differences to remove, without the parts that ignore rules protect."""
-    for item in result.differences:
-        if item.suppression or not item.revertible or not is_removal(item, result.record):
+    for item in (choose_target(result, scanner, d) for d in result.differences if not d.suppression):
+        if not item.revertible or not is_removal(item, result.record):
             continue
         kept = keep_ignored(ABSENT, item.live, item.path, result.protected_paths)
-        if kept is ABSENT or item.parent or item.kind is Kind.ADDITION:
+        if has_replacement(item):
+            yield replace(
+                item, expected=keep_ignored(item.expected, item.live, item.path, result.protected_paths)
+            )
+        elif kept is ABSENT or item.parent or item.kind is Kind.ADDITION:
             yield item
         elif kept != item.live:
             yield replace(item, live=_subtract(item.live, kept))
@@ -146,6 +152,18 @@ class _RemovalEdit:
         return rest if self.replacement is ABSENT else self.replacement
 
 
+@dataclass(frozen=True, slots=True)
+class _ValueEdit:
+    """Overwrites an undeclared value or attribute."""
+
+    resource_type: str
+    path: Path
+    value: Any
+
+    def apply(self, values: dict[str, Any]) -> None:
+        values.update(replace_element(self.resource_type, values, self.path, self.value))
+
+
 def _subtract(value: Any, removed: Any) -> Any:
     """Return `value` without `removed`. If nothing remains, return [] for a list and ABSENT otherwise."""
     if isinstance(value, list) and isinstance(removed, list):
@@ -180,12 +198,14 @@ class _RemovalPlanner:
         self.scanner = scanner
         self.context = scanner.context
         self.blocker = find_removal_blocker(result, scanner.state)
-        self.edits: dict[Path, _RemovalEdit] = {}
+        self.edits: dict[Path, _RemovalEdit | _ValueEdit] = {}
         self.dependents: dict[Path, Sequence[Dependent]] = {}
 
     def plan(self, differences: Sequence[Difference], builder: ItemBuilder) -> ResolvedRemoval:
         items = sort_by_severity(
-            builder.build_removal(item, self._choose_method(item), self.dependents.get(item.printed_path, ()))
+            builder.build_removal(
+                item, self._choose_method(item, builder), self.dependents.get(item.printed_path, ())
+            )
             for item in differences
         )
         removal = RemovableResource(
@@ -199,21 +219,32 @@ class _RemovalPlanner:
         )
         return ResolvedRemoval(removal=removal, edits=self.edits, risks=builder.risks)
 
-    def _choose_method(self, difference: Difference) -> RemovalMethod:
+    def _choose_method(self, difference: Difference, builder: ItemBuilder) -> RemovalMethod:
         if difference.owner_stack:
             return RemovalMethod(cannot=OTHER_OWNER_REASON.format(difference.owner_stack))
-        removed = replace(difference, expected=ABSENT)
-        if reason := self.blocker or find_snapshot_refusal(self.result, self.scanner, removed):
+        target = difference if has_replacement(difference) else replace(difference, expected=ABSENT)
+        reason = self.blocker or find_snapshot_refusal(self.result, self.scanner, target)
+        if reason := reason or builder.deletions.find_refusal(self.record, target):
             return RemovalMethod(cannot=reason)
         try:
             if difference.kind is Kind.ADDITION and self.result.children:
                 return plan_child_removal(self.result.children.additions[difference.path])
+            if has_replacement(difference):
+                return self._plan_replacement(difference)
             return self._plan_edit(_wrap_element(difference, self.record.resource_type))
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             # One malformed value must not block the removal of others.
             name = f"{self.record.logical_id} ({self.record.resource_type})"
             fault = log_internal_error(log, f"planning removals of {name} failed", error)
             return RemovalMethod(cannot=f"a value has an unexpected shape ({fault}); remove it by hand")
+
+    def _plan_replacement(self, target: Difference) -> RemovalMethod:
+        edit = _ValueEdit(self.record.resource_type, target.path, target.expected)
+        trial, reason = self._simulate(edit)
+        lost = list_data_losses(self.record, trial, self.live)
+        origin = "AWS's initial" if is_initial(target) else "its earlier"
+        how = f"set to {origin} value, {format_excerpt(self.result.redact(target).expected)}"
+        return self._register(target, edit, trial, f"it holds data: {lost[0]}" if lost else reason, how)
 
     def _plan_edit(self, change: Difference) -> RemovalMethod:
         prop = get_property(self.record.resource_type, change.path)
@@ -232,6 +263,17 @@ class _RemovalPlanner:
             if not fallback_reason:
                 edit, trial, reason = fallback, fallback_trial, ""
         reason = self._find_refusal_reason(prop, change, removed, trial) or reason
+        return self._register(change, edit, trial, reason, self._describe_method(edit, trial))
+
+    def _register(
+        self,
+        change: Difference,
+        edit: _RemovalEdit | _ValueEdit,
+        trial: DesiredProperties,
+        reason: str,
+        how: str,
+    ) -> RemovalMethod:
+        prop = get_property(self.record.resource_type, change.path)
         self.edits[change.printed_path] = edit
         redact = self.baseline.redactor.redact_text
         if reason:
@@ -239,9 +281,9 @@ class _RemovalPlanner:
         complete = add_dependents(self.record.resource_type, trial, self.live)
         self.dependents[change.printed_path] = complete.dependents
         warnings = tuple(map(redact, self._iter_warnings(prop, complete.desired)))
-        return RemovalMethod(how=redact(self._describe_method(edit, trial)), warnings=warnings)
+        return RemovalMethod(how=redact(how), warnings=warnings)
 
-    def _simulate(self, edit: _RemovalEdit) -> tuple[DesiredProperties, str]:
+    def _simulate(self, edit: _RemovalEdit | _ValueEdit) -> tuple[DesiredProperties, str]:
         values = dict(self.live)
         edit.apply(values)
         top = str(edit.path[0])

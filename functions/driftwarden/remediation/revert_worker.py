@@ -37,6 +37,7 @@ from driftwarden.remediation.plan_models import (
     RevertStatus,
 )
 from driftwarden.remediation.planner import plan_resource
+from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import plan_removal
 from driftwarden.remediation.revert_jobs import (
     STATE_CHANGED_REASON,
@@ -108,7 +109,7 @@ class RevertWorker:
         record = self.scanner.state.records.get(job.logical_id)
         if record is None:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the state")
-        scanned = rescan_resource(self.scanner, record, self.settings)
+        scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             status = (
                 RevertStatus.CHANGED if scanned.resource.outcome is Outcome.DELETED else RevertStatus.FAILED
@@ -283,7 +284,9 @@ class RevertWorker:
                 create_read_context(verifier.record, access, records, verifier.baseline.template_values)
             )
             if isinstance(after, DeletedResource):
-                result = job.build_result(RevertStatus.FAILED, "the resource was deleted")
+                # An attachment that was just put back may not be visible yet.
+                deleted = job.build_result(RevertStatus.FAILED, "the resource was deleted")
+                result = deleted if verifier.before else sent
             elif isinstance(after, LiveResource):
                 check = verifier.verify(after.properties)
                 if not check.remaining:

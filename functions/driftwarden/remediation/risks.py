@@ -85,7 +85,7 @@ class _Warning(NamedTuple):
 def _group(warnings: Iterable[tuple[_Warning, str]]) -> Iterator[tuple[str, str]]:
     groups: defaultdict[_Warning, list[str]] = defaultdict(list)
     for warning, path in warnings:
-        groups[warning].append(shorten(path, _MAX_PATH_LENGTH))
+        groups[warning].append(shorten(path or "the deletion", _MAX_PATH_LENGTH))
     for warning, paths in groups.items():
         more = [f"one of {len(paths) - _MAX_PATHS:,} more"] if len(paths) > _MAX_PATHS else []
         subject, action = (

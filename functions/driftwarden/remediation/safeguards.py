@@ -1,4 +1,4 @@
-"""Decide what a revert takes away only if its path is selected, and what cannot be recovered afterwards.
+"""Decide what a revert changes only if its path is selected, and what cannot be recovered afterwards.
 
 An intruder can imitate every marker here. That only keeps a finding out of a bulk revert; it never hides one.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
@@ -15,17 +15,19 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.compare.children import find_missing_children
 from driftwarden.compare.elements import get_property, replace_element
 from driftwarden.compare.severity.policies import extract_statements, is_allow
-from driftwarden.compare.siblings.owned import list_owning_siblings
+from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, DeletedResource, Path, SeverityLevel
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.property_paths import iter_strings, overlaps
-from driftwarden.remediation.snapshot_values import is_from_snapshot
-from driftwarden.resources.registry import get_declared_properties
+from driftwarden.remediation.deleted_resources import DeletionChecker
+from driftwarden.remediation.snapshot_values import is_from_snapshot, is_initial
+from driftwarden.resources.registry import find_recreation, get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK
 
@@ -50,7 +52,7 @@ _CUSTOMER_POLICY: Final = re.compile(r"arn:[^:]+:iam::\d{12}:policy/")
 
 @dataclass(frozen=True, slots=True)
 class Safeguard:
-    """Why a value is left out of a bulk revert, and the rated consequence of taking it away."""
+    """Why a value is left out of a bulk revert, or "" to only warn, and the rated consequence."""
 
     reason: str
     level: SeverityLevel
@@ -76,22 +78,55 @@ _ACCEPTED: Final = Safeguard(
 )
 
 
+_GRANT: Final = Safeguard(
+    "its deletion may have been incident response",
+    SeverityLevel.HIGH,
+    "the access that it grants is possible again",
+)
+_INITIAL: Final = Safeguard(
+    "no snapshot has the earlier value",
+    SeverityLevel.MEDIUM,
+    "AWS's initial value is written, which may not be the value from before the change",
+)
+
+
 class SafeguardFinder:
     """Finds the safeguards for the differences of one resource."""
 
-    def __init__(self, result: ResourceScanResult, scanner: ResourceScanner) -> None:
+    def __init__(
+        self, result: ResourceScanResult, scanner: ResourceScanner, deletions: DeletionChecker | None = None
+    ) -> None:
+        self._deletions = deletions or DeletionChecker(scanner)
+        self._custom_resources = CustomResources(scanner.context)
         self._result = result
         self._scanner = scanner
         self._lacks_child: dict[ChildCollection, bool] = {}
-        self._lacks_sibling: dict[Path, bool] = {}
 
     def find(self, difference: Difference) -> Safeguard | None:
-        """Return the safeguard against replacing the live value with `difference.expected`, if any.
+        """Return the safeguard against taking away the live value, if any.
 
         Reads what a scan may not have: an attached customer managed policy, and the siblings that declare
         other elements of the same list.
         """
-        return next(self._iter_safeguards(difference), None)
+        return next(self._iter_safeguards(difference), None) if difference.path else None
+
+    def list_all(self, difference: Difference) -> list[Safeguard]:
+        """Return the result of `find`, and the safeguards against writing `difference.expected`."""
+        found = list(filter(None, [self.find(difference)]))
+        if not difference.path and _is_grant(self._result.record.resource_type, difference.expected):
+            found.append(_GRANT)
+        if note := self._custom_resources.describe(self._result.record):
+            found.append(
+                Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deployment may be undone")
+            )
+        if is_initial(difference):
+            # Blocking more, as Block Public Access does, is what a request for all removals is for.
+            before, after = (
+                [*_iter_fields(side, format_path(difference.path))]
+                for side in (difference.live, difference.expected)
+            )
+            found.append(replace(_INITIAL, reason="") if _loses(_DENIAL, after, before) else _INITIAL)
+        return found
 
     def _iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
         name = ".".join(map(str, difference.path))
@@ -105,6 +140,8 @@ class SafeguardFinder:
             yield from self._check_child(difference)
         elif difference.expected is ABSENT:
             yield from self._check_attachment(difference)
+        if difference.expected is ABSENT and self._replaces_deleted_target(difference):
+            yield _REPLACES
         yield from self._check_declaration(difference)
         accepted = (
             item.path for item in self._result.record.acceptances if item.value != difference.expected
@@ -148,14 +185,23 @@ class SafeguardFinder:
             yield _DENIES  # The resource is the policy, and the element is a principal.
         if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
             yield from self._check_managed_policy(difference.live)
-        if prop.path not in self._lacks_sibling:
-            self._lacks_sibling[prop.path] = any(
-                isinstance(read_resource(sibling, self._scanner.access, context.siblings), DeletedResource)
-                for sibling in list_owning_siblings(record, context, prop)
-                if not is_skipped(sibling.resource_type)
-            )
-        if self._lacks_sibling[prop.path]:
+        # An inline policy can replace a managed one, and the reverse.
+        shared = [prop, *list_shared_lists(record)] if prop.pattern in prop.rules.owned_by else []
+        owners = (sibling for other in shared for sibling in list_owning_siblings(record, context, other))
+        if any(self._deletions.is_deleted(s.logical_id) for s in owners if not is_skipped(s.resource_type)):
             yield _REPLACES
+
+    def _replaces_deleted_target(self, difference: Difference) -> bool:
+        """Return whether a related value is not restored, because it names a deleted resource."""
+        record = self._result.record
+        shared = {prop.name for prop in list_shared_lists(record)}
+        name = difference.path[0]
+        related = {name, *shared} if name in shared or difference.kind is Kind.ADDITION else {name}
+        return any(
+            self._deletions.find_refusal(record, other)
+            for other in self._result.differences
+            if other.path[0] in related and other.revertible
+        )
 
     def _check_managed_policy(self, arn: str) -> Iterator[Safeguard]:
         try:
@@ -181,6 +227,11 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
     return bool(
         {*iter_strings(difference.live)} - {"", *shown, *finding.path, *iter_strings(written), *referenced}
     )
+
+
+def _is_grant(resource_type: str, properties: Any) -> bool:
+    recreation, statements = find_recreation(resource_type), extract_statements(properties)
+    return bool(recreation and recreation.is_grant) and (not statements or any(map(is_allow, statements)))
 
 
 def _list_denials(value: Any) -> list[Mapping[str, Any]]:

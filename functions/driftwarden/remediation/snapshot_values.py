@@ -11,20 +11,28 @@ from itertools import zip_longest
 from typing import Any, Final
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import has_elements, replace_element, unwrap_pair
+from driftwarden.compare.elements import (
+    get_element,
+    get_property,
+    has_elements,
+    has_pairs,
+    replace_element,
+    unwrap_pair,
+)
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.stack_tags import add_stack_tags
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Source
+from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.model import ABSENT
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
 from driftwarden.remediation.scalars import parse_scalar
 from driftwarden.remediation.update import is_unset
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.hashing import is_hashed
 from driftwarden.secrets import resolve_baseline
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
@@ -33,26 +41,38 @@ SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, n
 
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
     """Return whether undoing a difference relies on the snapshot."""
+    expected = ABSENT if is_initial(difference) or not difference.path else difference.expected
     return result.without_snapshot is not None and not any(
-        (own.path, own.expected) == (difference.path, difference.expected)
+        (own.path, own.expected) == (difference.path, expected)
         and (own.kind is difference.kind or own.expected is not ABSENT)
         and not own.suppression
         for own in result.without_snapshot
     )
 
 
-def prefer_declared(result: ResourceScanResult, difference: Difference) -> Difference:
-    """Return the difference with the expected value of the template or an acceptance, if either has one."""
-    # The template's value is already expected if the snapshot shows that a deploy ended an acceptance.
-    for own in (difference.source is not Source.TEMPLATE and result.without_snapshot) or ():
-        if own.path == difference.path and own.source in (Source.TEMPLATE, Source.ACCEPTANCE):
-            return replace(difference, expected=own.expected)
-    return difference
+def is_initial(difference: Difference) -> bool:
+    """Return whether `choose_target` chose AWS's initial value, for lack of any other."""
+    is_undeclared = difference.kind is Kind.UNDECLARED and difference.source is Source.NONE
+    return is_undeclared and difference.expected is not ABSENT
+
+
+def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
+    """Return the value at a path that AWS sets when it creates the resource, or ABSENT if it is not known."""
+    record = result.record
+    for parent in (path[:length] for length in range(len(path), 0, -1)):
+        prop = get_property(record.resource_type, parent)
+        # The fields that a declared object omits need not start as they do without it.
+        is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
+        if is_omitted and prop.declaration.initial_value is not ABSENT:
+            initial = replace_value({}, parent, prop.get_default(resource=result.live))
+            value = get_element(record.resource_type, initial, path)
+            return ABSENT if UNKNOWN in iter_nodes(value) else value
+    return ABSENT
 
 
 def describe_earlier_value(result: ResourceScanResult, difference: Difference) -> str:
     """Return the snapshot's value as redacted advice."""
-    finding = result.redact(difference)
+    finding = result.redact(replace(difference, revertible=False))  # Hides the hashes of secrets.
     earlier = "absent" if finding.expected is ABSENT else format_excerpt(finding.expected)
     return f"the scanner's snapshot says that {format_path(finding.path)} was {earlier}"
 
@@ -64,14 +84,18 @@ def find_snapshot_refusal(
 
     A snapshot may only say that an undeclared item was absent, or supply a boolean, a number or an enum value
     for an undeclared field that has this type in the schema. It supplies no key and no part of a document.
+    It may also point to a value that is known without it: the initial or an accepted one.
     """
     if not is_from_snapshot(result, difference):
         return ""
     own = [item for item in result.without_snapshot or () if overlaps(item.path, [difference.path])]
     is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in own)
     is_foreign = any(item.suppression and item.revertible for item in own)
+    accepted = [item.value for item in result.record.acceptances if item.path == difference.path]
+    known = (find_initial_value(result, difference.path), *(item for item in accepted if not is_hashed(item)))
+    claim = replace(difference, expected=ABSENT) if difference.expected in known else difference
     if not is_foreign and (
-        (is_extra and difference.expected is ABSENT) or _is_allowed_difference(result, scanner, difference)
+        (is_extra and claim.expected is ABSENT) or _is_allowed_difference(result, scanner, claim)
     ):
         return ""
     return (

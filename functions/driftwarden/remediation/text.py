@@ -84,12 +84,12 @@ def _render_removal(
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  - {_format_resource(removal.logical_id, removal.type)}: undeclared values", "bad")
     for item in removal.items:
-        yield from format_change_lines(item.path, item.from_, ABSENT)
+        yield from format_change_lines(item.path, item.from_, ABSENT if item.to is None else item.to)
         yield from map(StyledLine, list_item_notes(removal.logical_id, item, format_command))
         if item.cannot:
             yield StyledLine(f"        NOT removable — {_escape(item.cannot)}", "warn")
         elif item.is_selected(removal.logical_id, selector):
-            yield StyledLine(f"        removed by {_escape(item.how)}", "dim")
+            yield StyledLine(f"        {'removed by ' if item.to is None else ''}{_escape(item.how)}", "dim")
         elif not item.safeguard:
             yield StyledLine("        left alone without --remove-undeclared", "dim")
 
@@ -271,7 +271,7 @@ def _render_step(
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  ~ {_format_resource(step.logical_id, step.type)}", "bad")
     for change in step.changes:
-        yield from format_change_lines(change.path, change.live, change.recorded)
+        yield from format_change_lines(change.path or "put back", change.live, change.recorded)
         yield from map(StyledLine, list_item_notes(step.logical_id, change, format_command))
     for key in step.preserved:
         yield StyledLine(f"      = preserves the tag {_escape(key)}, which an AWS service wrote", "dim")

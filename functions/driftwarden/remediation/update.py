@@ -347,7 +347,7 @@ def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
 def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
     """Map each write operation of a type to (service, IAM action)."""
     operations: dict[str, tuple[str, str]] = {}
-    for write in spec.writes:
+    for write in spec.all_writes:
         for call in list_write_operations(write):
             service = call.service or spec.service
             operations[call.operation] = service, call.action or get_iam_action(service, call.operation)

@@ -88,7 +88,8 @@ class WriteVerifier:
         )
 
         written = list_written_paths(self.record, self.before, self.desired)
-        effects = find_side_effects(self.record, self.context, self.before, after, written)
+        before = self.before or after  # An attachment that was put back had no values to change.
+        effects = find_side_effects(self.record, self.context, before, after, written)
         drift = [*self.drifted, *(item.path for item in new)]
         remaining += [e for e in effects if overlaps(e.path, drift) and not overlaps(e.path, listed)]
         names = ", ".join(format_path(self._redact(effect).path) for effect in effects)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
+from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.core.errors import UpdateInProgress, UpdateWithheld
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_strings
@@ -14,7 +15,7 @@ from driftwarden.remediation.requests import build_request, serialize_value
 from driftwarden.remediation.update import UpdateContext, is_unset
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.spec.converters import Converter
+from driftwarden.resources.spec.converters import Converter, json_document
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import (
     AnyWrite,
@@ -39,7 +40,11 @@ def apply_update(update: UpdateContext) -> None:
         UpdateFailed: A write failed. Earlier writes are not rolled back.
         UpdateInProgress: Everything was sent, but AWS has not finished.
     """
-    spec = get_declaration(update.spec.name) if update.spec.service == CLOUD_CONTROL else None
+    declaration = get_declaration(update.spec.name)
+    if declaration and declaration.recreation and not update.live:
+        _recreate(declaration.recreation.writes, update.switch_declaration(declaration))
+        return
+    spec = declaration if update.spec.service == CLOUD_CONTROL else None
     if spec is not None:
         _run_service_checks(update.switch_declaration(spec))
     if spec is not None and (names := update.drifted & {*spec.update_handler.service_properties}):
@@ -50,6 +55,21 @@ def apply_update(update: UpdateContext) -> None:
     _run_writes(update)
     if update.has_timed_out:
         raise UpdateInProgress("it was still being updated when the wait timed out")
+
+
+def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> None:
+    fields = {
+        update.spec.properties.get(name, Prop()).request_path or name: (
+            json_document.write(value) if is_policy(value) else value
+        )
+        for name, value in update.desired.items()
+        if not is_unset(value)
+    }
+    for write in writes:
+        if isinstance(write, CustomWrite):
+            write.run(update)
+        elif write.when is None or write.when(update):
+            _send(write, update, update.fill(write.params), fields)
 
 
 def _run_writes(update: UpdateContext) -> None:

@@ -74,8 +74,10 @@ class StackCommands:
             findings: Unsuppressed findings, most important first.
             gate_steps: How to request a revert. Included only if something can be reverted.
         """
-        yield from _iter_deletion_steps(self.ref, [item.resource_type for item in findings if not item.path])
-        changes = [item for item in findings if item.path]
+        changes = [item for item in findings if item.path or item.revertible]
+        yield from _iter_deletion_steps(
+            self.ref, [item.resource_type for item in findings if item not in changes]
+        )
         if any(item.revertible for item in changes):
             yield from gate_steps
         for finding in changes[:MAX_ADVISED_FINDINGS]:
@@ -99,6 +101,8 @@ class StackCommands:
                 f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "
                 "hand, or change it in the app (new code, for a function) and deploy"
             )
+        if not finding.path:
+            return
         yield NextStep(
             "To keep it, update the app and deploy, or run",
             self._format_drift("--accept", "--only", location),

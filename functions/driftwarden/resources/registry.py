@@ -17,7 +17,7 @@ from driftwarden.resources import services
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.skipped import WATCHED_CUSTOM_TYPES
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import Prop, Recreation, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 _MODULE_ALIASES: Final = {
@@ -86,6 +86,12 @@ def find_service_reader(type_name: str) -> ResourceType | None:
     """Return a type's declaration if it is read through its service API, otherwise None."""
     declaration = get_declaration(type_name)
     return declaration if declaration and declaration.has_reader else None
+
+
+def find_recreation(type_name: str) -> Recreation | None:
+    """Return how a deleted resource of a type is put back, or None if it is not."""
+    declaration = get_declaration(type_name)
+    return declaration.recreation if declaration else None
 
 
 def find_parent_type(type_name: str) -> ParentType | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 CDK_METADATA_TYPE: Final = "AWS::CDK::Metadata"
@@ -13,12 +14,24 @@ NESTED_STACK_TYPE: Final = "AWS::CloudFormation::Stack"
 WATCHED_CUSTOM_TYPES: Final = frozenset({"Custom::LogRetention", "Custom::VpcRestrictDefaultSG"})
 """The custom resources that `custom_resources.py` declares."""
 
+_KNOWN_CUSTOM_TYPES: Final = re.compile(
+    r"Custom::(?:AWSCDKCfnJson|AWSCDK-EKS-(?:Helm|Kubernetes)\w+|CDKBucketDeployment|CrossAccountZoneDelegation"
+    r"|CrossRegion\w+|DeleteExistingRecordSet|ECRAutoDeleteImages|S3AutoDeleteObjects|S3BucketNotifications"
+    r"|Trigger)"
+)
+"""The CDK's handlers that change no setting of the resources they name, or one that a comparison expects."""
+
 
 def is_skipped(resource_type: str) -> bool:
     """Return whether the type is a custom resource, whose state only its own handler knows."""
     if resource_type in WATCHED_CUSTOM_TYPES:
         return False
     return resource_type.startswith("Custom::") or resource_type == "AWS::CloudFormation::CustomResource"
+
+
+def has_unknown_effects(resource_type: str) -> bool:
+    """Return whether the type is a custom resource that may change the resources that it names."""
+    return is_skipped(resource_type) and not _KNOWN_CUSTOM_TYPES.fullmatch(resource_type)
 
 
 def should_read(resource_type: str) -> bool:

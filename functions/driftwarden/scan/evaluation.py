@@ -23,6 +23,7 @@ from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.model import NotComparedCause, Outcome, Path, StackId
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
+from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.identifiers import add_identifiers
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.rules import RuleMatcher
@@ -41,6 +42,7 @@ class StackEvaluator:
     ) -> None:
         self._scanner = scanner
         self._only = only
+        self._custom_resources = CustomResources(scanner.context)
         self._rules = RuleMatcher(rules, scanner.state, datetime.now(UTC).date(), usage)
         self._trusted = [rule.account for rule in rules if isinstance(rule, TrustedAccount)]
         self._rules_source = rules[0].source if rules else ""
@@ -122,7 +124,8 @@ class StackEvaluator:
         severity = self._classifier.classify(
             difference, record.resource_type, baseline.values if baseline else {}
         )
-        if note := describe_ownership(difference):
+        custom = "" if difference.is_expected else self._custom_resources.describe(record)
+        for note in filter(None, (describe_ownership(difference), custom)):
             severity = replace(severity, reason=f"{severity.reason}; {note}")
         difference = self._rules.apply(result, difference, severity)
         is_selected = not difference.path or self._only.covers(record.logical_id, difference.printed_path)

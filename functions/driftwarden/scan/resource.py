@@ -7,10 +7,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
+from typing import Any
 
 from driftwarden.aws.denials import format_key_advice
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps
+from driftwarden.compare.elements import get_property
 from driftwarden.compare.explain import Decision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.code_check import CodeCheck
@@ -31,9 +33,10 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
-from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
+from driftwarden.core.property_paths import is_within, iter_leaves, iter_strings, overlaps
 from driftwarden.core.redacted import RedactedPath
-from driftwarden.resources.registry import find_parent_type
+from driftwarden.resources.registry import find_parent_type, find_recreation
+from driftwarden.resources.schema import Shape
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expansion import expand_record
@@ -47,7 +50,7 @@ from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedRespon
 from driftwarden.scan.read.unmodeled import list_unmodeled_gaps
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.rotation import rate_rotated_copies
-from driftwarden.scan.snapshots.hashing import to_display_value
+from driftwarden.scan.snapshots.hashing import is_hashed, to_display_value
 from driftwarden.secrets import (
     ReferenceResolver,
     ResolvedBaseline,
@@ -79,6 +82,7 @@ class ResourceScanResult:
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
         secret_values: The live values at secret paths.
         without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
+        snapshot_changes: All changes since the scanner's capture, even if the scan found them too.
     """
 
     record: ResourceState
@@ -97,6 +101,7 @@ class ResourceScanResult:
     removal_blocker: str = ""
     secret_values: tuple[str, ...] = field(default=(), repr=False)
     without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
+    snapshot_changes: tuple[Difference, ...] = field(default=(), repr=False)
 
     @property
     def is_unchanged(self) -> bool:
@@ -112,8 +117,26 @@ class ResourceScanResult:
         """Return the finding for a difference of this resource."""
         if not difference.revertible:
             expected, live = to_display_value(difference.expected), to_display_value(difference.live)
-            difference = replace(difference, expected=expected, live=live)
+            difference = replace(
+                difference, expected=expected, live=live, revertible=self.may_restore(difference)
+            )
         return build_finding(difference, self.resolved_baseline or ResolvedBaseline(values={}), self.record)
+
+    def may_restore(self, difference: Difference) -> bool:
+        """Return whether a revert may undo a deletion, or a change that only the snapshot shows."""
+        resource_type, path = self.record.resource_type, difference.path
+        if not path:
+            return find_recreation(resource_type) is not None
+        prop = get_property(resource_type, path)
+        is_setting = path[0] in prop.rules.root.properties and not prop.read_only
+        if not is_setting or path not in (change.path for change in self.snapshot_changes):
+            return False
+        accepted = [item.value for item in self.record.acceptances if item.path == path]
+        known = [prop.get_default(resource=self.live), *accepted, difference.live, "", "true", "false"]
+        texts = {*iter_strings(difference.expected)} - {*iter_strings(known)}
+        return not is_hashed(difference.expected) and all(
+            text.isdigit() or _has_enum_value(prop.shape, text, difference.expected) for text in texts
+        )
 
     def mask_path(self, difference: Difference) -> RedactedPath:
         """Return the path of a difference without secrets."""
@@ -327,6 +350,14 @@ class ResourceScanner:
             decisions=tuple(decisions or ()),
             code_hash=read_context.get("main.CodeSha256", ""),
         )
+
+
+def _has_enum_value(shape: Shape, text: str, value: Any) -> bool:
+    if isinstance(value, Mapping):
+        return any(_has_enum_value(shape.get_field(key), text, item) for key, item in value.items())
+    if isinstance(value, list):
+        return any(_has_enum_value(shape.element, text, item) for item in value)
+    return text in shape.enum
 
 
 def _find_withheld(live: Properties, context: ReadContext) -> list[Gap]:

@@ -67,7 +67,16 @@ class RemediationOptions:
     def format_command(self, ref: StackRef, logical_id: str, path: str) -> str:
         """Return the shell command that reverts one finding."""
         stack = (ref.name, "--stack-region", ref.region, *self.arguments)
-        return shlex.join(("driftwarden", "drift", *stack, "--revert", "--only", f"{logical_id}:{path}"))
+        return shlex.join(
+            (
+                "driftwarden",
+                "drift",
+                *stack,
+                "--revert",
+                "--only",
+                f"{logical_id}:{path}" if path else logical_id,
+            )
+        )
 
 
 def remediate_stacks(

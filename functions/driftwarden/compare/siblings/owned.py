@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchOne, list_or_empty, refers_to
 
@@ -67,6 +67,12 @@ def remove_sibling_values(
         if len(candidates) == 1:
             remaining.remove(candidates[0])
     return aws if len(remaining) == len(aws) else remaining
+
+
+def list_shared_lists(record: ResourceState) -> list[PropertyContext]:
+    """Return the top-level properties of a resource to which other resources can add."""
+    root = get_root_context(record.resource_type)
+    return [root.get_child(pattern[0]) for pattern in root.rules.owned_by if len(pattern) == 1]
 
 
 def list_owning_siblings(

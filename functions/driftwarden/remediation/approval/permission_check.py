@@ -153,7 +153,7 @@ class _ResourceCheck:
         known = self.grants.resource_digests
         if known and digest_physical_id(self.record.physical_id) not in known:
             return _MissingGrant("the resource is newer than `state_file`: update that file", certain=False)
-        changes = [change for change in changes if change.path_segments[0] == name]
+        changes = [change for change in changes if change.path_segments[:1] == (name,)]
         before = find_passed_roles({change.path: change.from_} for change in changes)
         after = find_passed_roles({change.path: change.to} for change in changes)
         required, possible, sent = self._list_needs(name, is_set=any(change.to for change in changes))

@@ -31,7 +31,7 @@ _TARGET_PROPERTIES: Final = {
     "ec2": (("groupid",), "security-group/"),
     "lambda": (("functionname", "targetfunctionarn"), "function:"),
     "sns": (("topics", "topicarn"), ""),
-    "sqs": (("queues",), ""),
+    "sqs": (("queues", "queue"), ""),
 }
 """By service: the properties that name the authorized resource, and the prefix of its name in an ARN."""
 

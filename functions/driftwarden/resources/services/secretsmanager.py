@@ -15,7 +15,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import Call, ListWrite, Prop, Recreation, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -128,4 +128,10 @@ TARGET_ATTACHMENT = ResourceType(
     optional_read="it is stored in the secret's value, which the caller may not read",
 )
 
-TYPES = (SECRET, TARGET_ATTACHMENT)
+RESOURCE_POLICY = ResourceType(
+    name="AWS::SecretsManager::ResourcePolicy",
+    service="secretsmanager",
+    recreation=Recreation((Write("PutResourcePolicy"),)),
+)
+
+TYPES = (SECRET, TARGET_ATTACHMENT, RESOURCE_POLICY)

@@ -20,7 +20,16 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import (
+    Call,
+    CustomWrite,
+    Prop,
+    Recreation,
+    ResourceType,
+    TagWrite,
+    Write,
+    as_is,
+)
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 
 _NOT_FOUND = (
@@ -204,7 +213,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
 
 def _set_policy(update: ResourceUpdate) -> None:
     policy = json_document.write(update.desired["PolicyDocument"])
-    for url in update.live["Queues"]:
+    for url in update.live.get("Queues") or update.desired.get("Queues") or [update.desired["Queue"]]:
         update.call("SetQueueAttributes", {"QueueUrl": url, "Attributes": {"Policy": policy}})
 
 
@@ -225,6 +234,11 @@ QUEUE_POLICY = ResourceType(
         ),
     },
     writes=(_POLICY,),
+    recreation=Recreation((_POLICY,)),
 )
 
-TYPES = (QUEUE, QUEUE_POLICY)
+QUEUE_INLINE_POLICY = ResourceType(
+    name="AWS::SQS::QueueInlinePolicy", service="sqs", recreation=Recreation((_POLICY,))
+)
+
+TYPES = (QUEUE, QUEUE_POLICY, QUEUE_INLINE_POLICY)

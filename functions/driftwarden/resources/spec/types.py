@@ -34,7 +34,15 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import (
+    AnyWrite,
+    CustomWrite,
+    ListWrite,
+    Recreation,
+    TagWrite,
+    Write,
+    as_is,
+)
 
 __all__ = [
     "AnyWrite",
@@ -42,6 +50,7 @@ __all__ = [
     "CustomWrite",
     "ListWrite",
     "Prop",
+    "Recreation",
     "ResourceType",
     "TagWrite",
     "Unset",
@@ -274,6 +283,7 @@ class ResourceType:
         implied: Defaults that count as declared, because cdkd can capture them before they take effect.
         dependencies: The fields that must change when others are reverted, in order of evaluation.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
+        recreation: How a revert puts back a deleted resource of this type, if it can.
         follow_up: The step that reverted values need to take effect, whichever API writes them.
         update_handler: What a Cloud Control update must take into account, if the resource gets one.
         retryable_codes: Service-specific error codes that mean "busy, retry later".
@@ -315,6 +325,7 @@ class ResourceType:
     implied: Mapping[str, Any] = field(default_factory=dict)
     dependencies: tuple[Dependency, ...] = ()
     writes: tuple[AnyWrite, ...] = ()
+    recreation: Recreation | None = None
     follow_up: FollowUp | None = None
     update_handler: UpdateHandler = field(default_factory=UpdateHandler)
     retryable_codes: tuple[str, ...] = ()
@@ -331,6 +342,11 @@ class ResourceType:
     def defined_children(self) -> dict[str, DefinedChildren]:
         """The children of all `expansions`, by the first segment of their path."""
         return {name: children for item in self.expansions for name, children in item.children.items()}
+
+    @property
+    def all_writes(self) -> tuple[AnyWrite, ...]:
+        """The writes of updates and of the `recreation`."""
+        return (*self.writes, *(self.recreation.writes if self.recreation else ()))
 
     @property
     def has_reader(self) -> bool:

@@ -148,4 +148,19 @@ class CustomWrite:
     writes_all_properties: bool = False
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Recreation:
+    """How to put back a deleted attachment. Only for types that hold no data and keep their physical id.
+
+    Attributes:
+        writes: A `Write` sends its `params` and every declared property, by name or `Prop.request_path`.
+        is_grant: Whether the attachment can allow access, so that it is restored only if it is selected. A
+            policy that only denies never is a grant.
+    """
+
+    writes: tuple[Write | CustomWrite, ...]
+    _: KW_ONLY
+    is_grant: bool = True
+
+
 AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"

@@ -155,8 +155,9 @@ class SnapshotDiffer:
             return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at) if is_absorbed else item
 
         differences = list(map(annotate, result.differences))
+        changes: tuple[Difference, ...] = ()
         if self.scanner.policy.undeclared != "ignore":
-            changes = (
+            changes = tuple(
                 replace(
                     item,
                     kind=Kind.UNDECLARED,
@@ -173,7 +174,7 @@ class SnapshotDiffer:
             for item in (*changes, *accepted):
                 if not overlaps(item.path, (other.path for other in differences)):
                     differences.append(item)
-        return replace(result, differences=tuple(differences))
+        return replace(result, differences=tuple(differences), snapshot_changes=changes)
 
 
 def _record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:

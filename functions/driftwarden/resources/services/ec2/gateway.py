@@ -12,7 +12,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
 
 _INTERNET_GATEWAY_NOT_FOUND_CODES = ("InvalidInternetGatewayID.NotFound",)
 _INTERNET_GATEWAYS = build_id_batch(
@@ -59,6 +59,12 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
             evidence=CDKD_READER,
         ),
     },
+    recreation=Recreation(
+        (
+            Write("AttachInternetGateway", when=lambda update: update.is_unset("VpnGatewayId")),
+            Write("AttachVpnGateway", when=lambda update: not update.is_unset("VpnGatewayId")),
+        )
+    ),
 )
 
 

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
 
 _ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
 
@@ -179,6 +179,7 @@ ROUTE = ResourceType(
         *mutually_exclusive(*_ALL_TARGETS, evidence="ReplaceRoute reference"),
     ),
     writes=(_REPLACE,),
+    recreation=Recreation((Write("CreateRoute"),)),
 )
 
 SUBNET_ROUTE_TABLE_ASSOCIATION = ResourceType(

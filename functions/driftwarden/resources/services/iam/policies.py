@@ -20,7 +20,16 @@ from driftwarden.resources.spec.responses import (
     ResourceDeletedError,
 )
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite
+from driftwarden.resources.spec.types import (
+    Call,
+    CustomWrite,
+    ListWrite,
+    Prop,
+    Recreation,
+    ResourceType,
+    TagWrite,
+    Write,
+)
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 
 _PRINCIPALS: Final = (
@@ -119,6 +128,14 @@ POLICY = ResourceType(
         "Users": Prop(write=_DOCUMENTS),
     },
     writes=(_DOCUMENTS,),
+    recreation=Recreation((_DOCUMENTS,)),
+)
+
+PRINCIPAL_POLICIES: Final = tuple(
+    ResourceType(
+        name=f"AWS::IAM::{kind}Policy", service="iam", recreation=Recreation((Write(f"Put{kind}Policy"),))
+    )
+    for kind in ("Group", "Role", "User")
 )
 
 _MAX_VERSIONS: Final = 5

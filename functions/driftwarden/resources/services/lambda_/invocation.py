@@ -17,7 +17,7 @@ from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -30,8 +30,11 @@ def _find_statement(response: Any, context: ResourceRead) -> Any:
         statements = json.loads(response.get("Policy") or "")["Statement"]
     except (KeyError, TypeError, ValueError) as error:
         raise EmptyResponseError("lambda:GetPolicy", "a policy document") from error
-    sid = context.id.rsplit("|", 1)[-1]
-    return next((s for s in statements if s.get("Sid") == sid), ABSENT)
+    return next((s for s in statements if s.get("Sid") == _get_statement_id(context)), ABSENT)
+
+
+def _get_statement_id(context: ResourceRead) -> str:
+    return context.id.rsplit("|", 1)[-1]
 
 
 def _get_first(value: Any) -> Any:
@@ -52,7 +55,7 @@ def _read_source_arn(context: ResourceRead) -> Any:
     return _get_first(context.get("main.Condition.ArnLike.AWS:SourceArn", equals))
 
 
-# No writes: a recreated statement needs a new id, but the state identifies the resource by that id.
+# No writes: Lambda cannot change a statement, and replacing it would interrupt invocations.
 PERMISSION = ResourceType(
     name="AWS::Lambda::Permission",
     service="lambda",
@@ -76,6 +79,7 @@ PERMISSION = ResourceType(
         "SourceAccount": Prop(_get_first, response_path="Condition.StringEquals.AWS:SourceAccount"),
         "SourceArn": Prop(read=_read_source_arn),
     },
+    recreation=Recreation((Write("AddPermission", {"StatementId": _get_statement_id}),)),
 )
 
 
@@ -172,6 +176,7 @@ EVENT_INVOKE_CONFIG = ResourceType(
         "Qualifier": Prop(read=_get_qualifier),
     },
     writes=(_FUNCTION_EVENT_INVOKE_CONFIG,),
+    recreation=Recreation((_FUNCTION_EVENT_INVOKE_CONFIG,), is_grant=False),
 )
 
 

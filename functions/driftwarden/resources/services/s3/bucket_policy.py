@@ -11,7 +11,7 @@ from driftwarden.resources.services.s3.log_delivery import resolve_log_delivery
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
 
 _ORIGIN_ACCESS_IDENTITY: Final = re.compile(
     r"arn:aws[a-z-]*:iam::cloudfront:user/CloudFront Origin Access Identity (\w+)"
@@ -105,4 +105,5 @@ BUCKET_POLICY = ResourceType(
         ),
     },
     writes=(_BUCKET_POLICY,),
+    recreation=Recreation((_BUCKET_POLICY,)),
 )

@@ -33,7 +33,16 @@ from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import (
+    Call,
+    CustomWrite,
+    Prop,
+    Recreation,
+    ResourceType,
+    TagWrite,
+    Write,
+    as_is,
+)
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
@@ -118,7 +127,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
 
 
 def _set_policy(update: ResourceUpdate) -> None:
-    for topic in update.live["Topics"]:
+    for topic in update.live.get("Topics") or [update.desired["TopicArn"]]:
         update.call(
             "SetTopicAttributes",
             {
@@ -383,5 +392,9 @@ TOPIC_POLICY = ResourceType(
     writes=(_POLICY,),
 )
 
+TOPIC_INLINE_POLICY = ResourceType(
+    name="AWS::SNS::TopicInlinePolicy", service="sns", recreation=Recreation((_POLICY,))
+)
 
-TYPES = (TOPIC, TOPIC_POLICY)
+
+TYPES = (TOPIC, TOPIC_POLICY, TOPIC_INLINE_POLICY)

@@ -1,0 +1,60 @@
+"""Keep a revert from pointing at a deleted resource of the stack."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import DeletedResource, Outcome, ReadFailure, ResourceState, UnsupportedResource
+from driftwarden.scan.mentions import StackNames
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.stack import SnapshotComparer
+
+
+class DeletionChecker:
+    """Reads each resource once, when a write concerns it. A selected scan has not read it.
+
+    Attributes:
+        unread: The logical ids of the resources whose read failed.
+    """
+
+    def __init__(self, scanner: ResourceScanner, compare_snapshot: SnapshotComparer | None = None) -> None:
+        self.unread: set[str] = set()
+        self._scanner = scanner
+        self._compare_snapshot = compare_snapshot
+        self._names = StackNames(
+            scanner.state.records, scanner.context.region, scanner.context.account_id or ""
+        )
+        self._is_deleted: dict[str, bool] = {}
+
+    def find_refusal(self, record: ResourceState, difference: Difference) -> str:
+        """Return why `difference.expected` must not be written, or "". Only new mentions count."""
+        after, before = (
+            Counter(named.logical_id for named in self._names.list_named(side, record))
+            for side in (difference.expected, difference.live)
+        )
+        deleted = [name for name in sorted(after - before) if self.is_deleted(name)]
+        if not deleted:
+            return ""
+        return (
+            f"the expected value names {', '.join(deleted)}, which was deleted; recreate that first, or "
+            "change the template"
+        )
+
+    def is_deleted(self, logical_id: str) -> bool:
+        """Return whether a scan reports a resource as deleted."""
+        if logical_id not in self._is_deleted:
+            self._is_deleted[logical_id] = self._read(self._scanner.state.records[logical_id])
+        return self._is_deleted[logical_id]
+
+    def _read(self, record: ResourceState) -> bool:
+        scanner = self._scanner
+        read = read_resource(record, scanner.access, scanner.state.records)
+        if isinstance(read, UnsupportedResource) and not record.id_verified and self._compare_snapshot:
+            # Only the snapshot shows whether an earlier scan found the resource by this id.
+            (result,) = self._compare_snapshot(scanner, [scanner.scan_resource(record)])
+            return result.resource.outcome is Outcome.DELETED
+        if isinstance(read, ReadFailure):
+            self.unread.add(record.logical_id)
+        return isinstance(read, DeletedResource)

@@ -1,0 +1,43 @@
+"""Put back a deleted attachment, as an update of a resource that has no live properties."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from driftwarden.compare.elements import replace_element
+from driftwarden.core.model import Outcome
+from driftwarden.resources.registry import find_recreation
+from driftwarden.scan.read.api import create_read_context
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import resolve_baseline
+
+
+def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> ResourceScanResult:
+    """Give a deleted attachment its declared and accepted values as baseline. Other results are unchanged.
+
+    cdkd's capture is not used, because it can contain an edit.
+    """
+    record = result.record
+    is_deleted = (
+        result.resource.outcome is Outcome.DELETED and record.is_deployed.is_yes and not record.is_missing
+    )
+    if not (is_deleted and result.live is None and find_recreation(record.resource_type)):
+        return result
+    properties = record.properties
+    for accepted in record.acceptances:
+        if accepted.target == "state":
+            properties = replace_element(record.resource_type, properties, accepted.path, accepted.value)
+    record = replace(record, properties=properties, observed=None)
+    baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+    return replace(
+        result,
+        record=record,
+        differences=tuple(
+            replace(item, expected=baseline.values, revertible=True) for item in result.differences
+        ),
+        resolved_baseline=baseline,
+        live={},
+        read_context=create_read_context(
+            record, scanner.access, scanner.state.records, baseline.template_values
+        ),
+    )

@@ -1,0 +1,45 @@
+"""The gate puts back a deleted attachment, for both sources."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from tests.handlers.gate.conftest import approve_and_execute
+from tests.support.cloudformation import FakeCloudFormation
+
+
+def deploy_without_policy(gate: Any, monkeypatch: pytest.MonkeyPatch, source: str, effect: str) -> Any:
+    """Declare a queue policy that the queue does not have, and return its document."""
+    url = gate.queues["Orders"]
+    statement = {"Effect": effect, "Principal": "*", "Action": "sqs:PurgeQueue", "Resource": "*"}
+    document = {"Version": "2012-10-17", "Statement": [statement]}
+    kind, declared = "AWS::SQS::QueuePolicy", {"Queues": [url], "PolicyDocument": document}
+    if source == "cdkd":
+        gate.record()
+        key = "cdkd/Shop/us-east-1/state.json"
+        state = json.loads(gate.harness.s3.get_object(Bucket="state", Key=key)["Body"].read())
+        state["resources"]["Policy"] = {"physicalId": url, "resourceType": kind, "properties": declared}
+        gate.harness.s3.put_object(Bucket="state", Key=key, Body=json.dumps(state))
+    else:
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/cfn.Shop": {}}))
+        monkeypatch.setenv("CONTROL_BUCKET", "control")
+        gate.harness.s3.create_bucket(Bucket="control")
+        FakeCloudFormation(monkeypatch).deploy(
+            "Shop", {"Policy": (kind, "Shop-Policy-1A2B3C4D5E6F", declared)}
+        )
+    return document
+
+
+def get_policy(gate: Any) -> Any:
+    response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues["Orders"], AttributeNames=["All"])
+    return json.loads(response["Attributes"].get("Policy", "null"))
+
+
+@pytest.mark.parametrize("source", ["cdkd", "cloudformation"])
+def test_deleted_denial_is_put_back(gate: Any, monkeypatch: pytest.MonkeyPatch, source: str) -> None:
+    document = deploy_without_policy(gate, monkeypatch, source, "Deny")
+    assert approve_and_execute(gate)["Policy"] == "reverted"
+    assert get_policy(gate) == document
