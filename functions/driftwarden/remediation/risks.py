@@ -39,10 +39,14 @@ def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tupl
 
     A warning that applies to several items of a resource is listed once.
     """
+    removed = {(entry.logical_id, i.path) for entry in plan.removals for i in entry.items if i.to is None}
     rated = _group(
-        (_Warning(risk.logical_id, risk.reason, risk.removal, f"[{risk.severity.upper()}] "), risk.path)
-        for risk in plan.risks
-        if removals or not risk.removal
+        (
+            _Warning(r.logical_id, r.reason, (r.logical_id, r.path) in removed, f"[{r.severity.upper()}] "),
+            r.path,
+        )
+        for r in plan.risks
+        if removals or not r.removal
     )
     reasons = {(risk.logical_id, risk.reason) for risk in plan.risks if removals or not risk.removal}
     of_steps = dict.fromkeys(
@@ -52,7 +56,7 @@ def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tupl
         if (step.logical_id, text.partition(": ")[2]) not in reasons
     )
     of_removals = _group(
-        (_Warning(removal.logical_id, text), item.path)
+        (_Warning(removal.logical_id, text, item.to is None), item.path)
         for removal in (plan.removals if removals else ())
         for item in removal.items
         for text in item.warnings

@@ -19,13 +19,14 @@ from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel
 from driftwarden.core.property_paths import iter_strings, overlaps
 from driftwarden.remediation.deleted_resources import DeletionChecker
 from driftwarden.remediation.snapshot_values import is_from_snapshot, is_initial
 from driftwarden.resources.registry import find_recreation, get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
+from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
@@ -113,7 +114,7 @@ class SafeguardFinder:
     def list_all(self, difference: Difference) -> list[Safeguard]:
         """Return the result of `find`, and the safeguards against writing `difference.expected`."""
         found = list(filter(None, [self.find(difference)]))
-        if not difference.path and _is_grant(self._result.record.resource_type, difference.expected):
+        if _is_detached(difference) and _is_grant(self._result.record):
             found.append(_GRANT)
         if note := self._custom_resources.describe(self._result.record):
             found.append(
@@ -229,8 +230,15 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
     )
 
 
-def _is_grant(resource_type: str, properties: Any) -> bool:
-    recreation, statements = find_recreation(resource_type), extract_statements(properties)
+def _is_detached(difference: Difference) -> bool:
+    """Return whether an attachment is gone from all its targets, or a policy from one of them."""
+    expected, live = difference.expected, difference.live
+    lost_target = isinstance(expected, list) and isinstance(live, list) and len(live) < len(expected)
+    return not difference.path or live == EMPTY_POLICY or (lost_target and len(difference.path) == 1)
+
+
+def _is_grant(record: ResourceState) -> bool:
+    recreation, statements = find_recreation(record.resource_type), extract_statements(record.baseline)
     return bool(recreation and recreation.is_grant) and (not statements or any(map(is_allow, statements)))
 
 

@@ -76,7 +76,8 @@ def render_revert_plan(
         if refusal.kind is not RefusalKind.NOT_COMPARED:
             yield from _render_refusal(plan.ref, refusal)
     if count := len(list_removed(plan, removals)):
-        yield StyledLine(f"  {count} undeclared value{'' if count == 1 else 's'} to REMOVE", "warn")
+        reset = " or reset" * any(i.to is not None for entry in plan.removals for i in entry.items)
+        yield StyledLine(f"  {count} undeclared value{'' if count == 1 else 's'} to REMOVE{reset}", "warn")
 
 
 def _render_removal(

@@ -190,6 +190,14 @@ def test_deleted_grant_is_put_back_only_if_selected(
     assert (change.path, "incident response" in change.safeguard) == ("", is_kept)
 
 
+def test_grant_that_one_role_lost_is_put_back_only_if_selected(plan: Planner) -> None:
+    declared = {"PolicyName": "it", "PolicyDocument": ALLOW, "Roles": ["web", "worker"]}
+    (change,) = (
+        plan((make_record("IAM::Policy", declared), declared | {"Roles": ["web"]})).resources[0].changes
+    )
+    assert "incident response" in change.safeguard
+
+
 def test_attachment_gets_the_accepted_value_and_not_the_captured_one(plan: Planner) -> None:
     accepted = Acceptance(
         path=("PolicyDocument",), value=DENY, accepted_by="me", accepted_at="2026-01-01T00:00:00Z"
