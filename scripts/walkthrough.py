@@ -166,7 +166,8 @@ class Walkthrough:
         self.run_cli("revert", "approve", plan_id[:12], *selection, "--reason", "reviewed")
         outcome = self._wait_for_notification(plan_id, set(RunStatus))
         self.progress.print_detail(format_message(outcome))
-        if outcome["kind"] != RunStatus.REVERTED:
+        # SQS can return the old value for a minute. The scan that follows confirms the revert.
+        if outcome["kind"] not in (RunStatus.REVERTED, RunStatus.UNCONFIRMED):
             raise CheckFailed(f"The revert ended as {outcome['kind']}.")
 
     def confirm_resolution(self, stack: str, paths: Collection[str]) -> None:

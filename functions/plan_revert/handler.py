@@ -10,7 +10,7 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
-from driftwarden.remediation.approval.executor import check_approved
+from driftwarden.remediation.approval.executor import check_approved, list_stale_paths
 from driftwarden.remediation.approval.masked_values import digest_masked_values
 from driftwarden.remediation.approval.notification_text import render_nested_advice
 from driftwarden.remediation.approval.review import build_review
@@ -123,6 +123,8 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     decision = environment.load_verified_decision(run)
     rescan = environment.get_revertible_stack(run.ref).scan()
     approved = environment.audit_store.get_plan(run.ref, run.plan_id).plan
+    verified = verify_resources(decision, plan_stack(rescan), check_approved(approved, decision, rescan))
+    stale = list_stale_paths(approved, decision, rescan)
     verification = Verification(
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,
@@ -131,7 +133,9 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         region=run.region,
         source=run.source,
         verified_at=format_timestamp(get_current_time()),
-        resources=verify_resources(decision, plan_stack(rescan), check_approved(approved, decision, rescan)),
+        resources=[
+            item.model_copy(update={"stale_paths": stale.get(item.logical_id, [])}) for item in verified
+        ],
         still_drifted=list_remaining_drift(rescan.report.findings),
         not_compared=[resource.logical_id for resource in rescan.report.resources if resource.cause],
         nested_stacks=_list_drifted_nested_stacks(environment, run.ref),

@@ -10,7 +10,7 @@ from constructs import Construct
 from infra.config.models import WatchedStack
 from infra.iam import revert as revert_iam
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
-from infra.iam.reads import allow_update_reads, deny_parameter_decryption
+from infra.iam.reads import deny_parameter_decryption
 from infra.shared.function import HandlerFunction
 
 
@@ -41,7 +41,6 @@ class RevertRole(Construct):
         executor.role.add_to_policy(
             iam.PolicyStatement(actions=["sts:AssumeRole"], resources=[self.role.role_arn])
         )
-        executor.role.add_to_policy(allow_update_reads(stacks))
         executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
         suppress_all_resources(self.role, revert_iam.WRITE_JUSTIFICATION)
         suppress_wildcard_arns(

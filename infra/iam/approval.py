@@ -12,7 +12,7 @@ from driftwarden.core.model import SourceKind
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.cloudformation import get_state_unconfirmed_arn
 from infra.iam.principals import allow_key_use
-from infra.iam.reads import build_read_denies
+from infra.iam.reads import allow_update_reads, build_read_denies
 from infra.iam.scanner import build_scanner_statements, get_state_bucket_name
 from infra.iam.self_protection import deny_bucket_changes
 from infra.iam.statements import compact_statements
@@ -64,12 +64,15 @@ class GateArns:
 def build_stack_read_statements(
     stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
 ) -> Iterator[iam.PolicyStatement]:
-    """Yield the merged read permissions of the scanners of these stacks."""
+    """Yield the merged read permissions of the scanners of these stacks, and those of their writers."""
     statements = (
         statement for watched in stacks for statement in build_scanner_statements(watched, defaults)
     )
+    local = [watched for watched in stacks if not watched.role_arn]
     yield from compact_statements(statements, "Read")
-    yield from build_read_denies([watched for watched in stacks if not watched.role_arn])
+    if local:
+        yield allow_update_reads(local)
+    yield from build_read_denies(local)
 
 
 def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:

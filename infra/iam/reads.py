@@ -78,7 +78,7 @@ def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
 
 
 def allow_update_reads(stacks: Sequence[WatchedStack]) -> iam.PolicyStatement:
-    """Allow the reads that the executor makes during an update, such as polling Cloud Control."""
+    """Allow the reads that writers make during an update or its dry run."""
     types = {name for watched in stacks for name in get_resource_types(watched)}
     return _allow_reads("ReadDuringUpdates", list_update_read_actions(types))
 

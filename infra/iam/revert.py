@@ -44,8 +44,9 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
     replica_actions: set[str] = set()
     for watched in stacks:
         types, known = get_resource_types(watched), _derive_arns_by_action(watched)
+        granted = list_revert_role_actions(get_configured_types(watched))
         replica_actions.update(list_write_actions(MULTI_REGION_TYPES.intersection(types)))
-        for action in {*list_revert_role_actions(types), *watched.extra_write_actions} - {PASS_ROLE}:
+        for action in {*granted, *watched.extra_write_actions} - {PASS_ROLE}:
             is_global = action.partition(":")[0] in GLOBAL_SERVICES
             regions[action, tuple(known.get(action, (WILDCARD,)))].update(
                 get_global_regions(watched.region) if is_global else [watched.region]

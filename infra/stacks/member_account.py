@@ -6,6 +6,8 @@ no access to the hub account.
 
 from __future__ import annotations
 
+import fnmatch
+import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -14,14 +16,13 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.fleet.deployment import MEMBER_STACK
-from driftwarden.remediation.permissions import list_default_types
 from driftwarden.remediation.write_permissions import list_revert_role_actions
 from infra.config.grants import READER_ROLE_NAME, ReadGrants
 from infra.config.models import DeploymentConfig
 from infra.iam.cloudformation import get_state_unconfirmed_arn
 from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
 from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.reads import create_default_read_policies, list_default_actions
+from infra.iam.reads import abbreviate_actions, create_default_read_policies, list_default_actions
 from infra.iam.revert import ANY_ROLE, build_member_write_statements
 from infra.iam.self_protection import deny_bucket_changes
 from infra.iam.statements import compact_statements, copy_inline, create_managed_policies
@@ -155,7 +156,8 @@ class MemberStack(cdk.Stack):
     def _create_revert_role(self, reads: Sequence[iam.ManagedPolicy]) -> None:
         enabled = self._add_opt_in_condition("AllowReverts", "Whether to create a role for approved reverts.")
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
-        actions = list_revert_role_actions(list_default_types()) - list_default_actions()
+        readable = re.compile("|".join(map(fnmatch.translate, abbreviate_actions(list_default_actions()))))
+        actions = {action for action in list_revert_role_actions(()) if not readable.match(action)}
         write_statement = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
         writes = create_managed_policies(self, "Revert", [write_statement], _WRITE_JUSTIFICATION)
         # The read policies grow with the registry. Those beyond IAM's quota per role are copied inline.

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError, StateNotFound
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.storage.keys import LATEST, build_latest_key, parse_stack_key
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.state.cloudformation.api import StackApi
@@ -254,7 +255,14 @@ def test_advice_fits_the_source(account: Account) -> None:
     account.sqs.delete_queue(QueueUrl=account.url)
     deleted = account.run("explain", "Shop", "Jobs").out + account.run("drift", "--revert", "--dry-run").out
     assert "REVERT_DRIFT" in deleted
+    assert "whole stack" in deleted
     assert not [word for word in ("cdkd", "state") if word in drifted + deleted]
+
+
+@pytest.mark.parametrize("kind", ["IAM::Policy", "SNS::TopicPolicy", "SQS::QueuePolicy"])
+def test_drift_aware_change_set_is_not_advised_without_a_read_handler(kind: str) -> None:
+    stack = StackRef("Shop", "us-east-1", SourceKind.CLOUDFORMATION)
+    assert "REVERT_DRIFT" not in format_deletion_advice(stack, f"AWS::{kind}")
 
 
 def test_history_does_not_need_the_template(account: Account) -> None:

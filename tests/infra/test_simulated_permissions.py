@@ -214,6 +214,13 @@ def test_executor_can_make_the_reads_of_an_update(assembly: Path, role: str) -> 
     assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
 
 
+@pytest.mark.parametrize("role", ["GatePlanner", "driftwardenreader"])
+def test_planner_can_make_the_reads_of_a_dry_run(assembly: Path, role: str) -> None:
+    polls = {"appsync:GetSchemaCreationStatus", "cloudformation:GetResourceRequestStatus"}
+    actions = list_update_read_actions(list_default_types()) - polls
+    assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+
+
 def test_every_type_with_update_calls_has_a_target() -> None:
     updatable = {spec.name for spec in list_types() if spec.writes and CLOUD_CONTROL_WRITE not in spec.writes}
     assert {record.resource_type for record, _ in TARGETS} == updatable

@@ -47,6 +47,7 @@ TARGETS: Final = (
     target("ApiGateway::Account", "ApiGatewayAccount", "apigateway:/account"),
     target("ApiGateway::Authorizer", "b", "apigateway:/restapis/a/authorizers/b"),
     target("ApiGateway::Method", "a|b|GET", "apigateway:/restapis/a/resources/b/methods/GET"),
+    target("ApiGateway::RestApi", "a", "apigateway:/restapis/a"),
     target("ApiGateway::Stage", "b", "apigateway:/restapis/a/stages/b", "apigateway:/tags/x"),
     target("ApiGatewayV2::Api", "a", "apigateway:/apis/a", "apigateway:/tags/x"),
     *(

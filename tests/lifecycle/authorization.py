@@ -48,6 +48,8 @@ class WriteLog:
             update: UpdateContext, operation: str, params: Mapping[str, Any], **options: Any
         ) -> Any:
             response = call(update, operation, params, **options)
+            if update._clients is None:
+                return response
             is_removal = "child" in update.read_context.responses
             policy = removal_policies[update.record.logical_id] if is_removal else self._build_policy(update)
             service, action = update._declared_operations[operation]

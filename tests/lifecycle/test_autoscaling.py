@@ -9,7 +9,6 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.plan_models import RevertStatus
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 
@@ -106,10 +105,9 @@ def test_scaled_capacity_is_never_sent(group: Group, scale: Callable[[Any], None
     group.client.set_desired_capacity(**ID_PARAMS, DesiredCapacity=3)
     group.sandbox.clear_calls()
 
-    (result,) = group.sandbox.revert()
+    assert group.sandbox.revert() == []
 
-    assert result.status is RevertStatus.FAILED
-    assert "scaling sets its DesiredCapacity" in result.reason
+    assert "scaling sets its DesiredCapacity" in group.sandbox.list_refusal_reasons()[0]
     assert group.sandbox.calls == []
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
@@ -258,11 +258,14 @@ def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Netw
     network.ec2.revoke_security_group_egress(GroupId=group, IpPermissions=[everything])
     network.sandbox.clear_calls()
 
-    (result,) = network.sandbox.revert()
+    assert network.sandbox.revert() == []
 
-    assert result.status is RevertStatus.FAILED
-    assert "no egress at all" in result.reason
+    assert "no egress at all" in network.sandbox.list_refusal_reasons()[0]
     assert network.sandbox.calls == []
+    http = build_permission({**HTTPS, "FromPort": 80, "ToPort": 80}, ANYWHERE)
+    network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[http])
+    (reason,) = network.sandbox.list_refusal_reasons()
+    assert reason.startswith("together with the other removals")
 
 
 def test_keeps_sibling_owned_rules(network: Network, group: str) -> None:
@@ -299,7 +302,7 @@ def test_revoking_rules_warns(network: Network, group: str) -> None:
     rule = build_permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
     network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
     (step,) = network.sandbox.plan().resources
-    assert "all rules not in the baseline are revoked" in " ".join(step.warnings)
+    assert "only a revoked rule allows" in " ".join(step.warnings)
 
 
 @pytest.fixture

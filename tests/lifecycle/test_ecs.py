@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.plan_models import RefusalKind
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 
@@ -193,11 +193,11 @@ def test_scaled_desired_count_is_never_sent(containers: Containers) -> None:
     containers.update(desiredCount=5, enableExecuteCommand=True)
     containers.sandbox.clear_calls()
 
-    (result,) = containers.sandbox.revert()
+    plan = containers.sandbox.plan()
 
-    assert result.status is RevertStatus.FAILED
-    assert "Application Auto Scaling" in result.reason
-    assert containers.sandbox.calls == []
+    assert "Application Auto Scaling" in plan.refused[0].reason
+    containers.sandbox.revert(plan)
+    assert not any("desiredCount" in request for _, request in containers.sandbox.calls)
 
 
 def test_tag_drift_sends_no_count(containers: Containers) -> None:

@@ -112,7 +112,7 @@ def test_only_drifted_target_is_put(rule: RuleFixture) -> None:
 def test_removing_target_warns(rule: RuleFixture) -> None:
     rule.put_target(Id="extra", Arn=f"{QUEUE}-x")
     (step,) = rule.sandbox.plan().resources
-    assert any("stop receiving events" in text for text in step.warnings)
+    assert any("stops receiving events" in text for text in step.warnings)
 
 
 @pytest.mark.parametrize(

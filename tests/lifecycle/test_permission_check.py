@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import Any
 
 import pytest
 
-from driftwarden.remediation.approval.permission_check import RevertGrants, check_permissions
+from driftwarden.remediation.approval.permission_check import RevertGrants, check_access
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.scan.stack import ScanSettings
@@ -31,8 +32,7 @@ def edit_state_machine(sandbox: Sandbox, **changes: Any) -> None:
 
 
 def plan(sandbox: Sandbox, **grants: Any) -> PlanContent:
-    scan = sandbox.scan_in_detail()
-    return check_permissions(plan_stack(scan), scan, RevertGrants(**grants))
+    return plan_stack(sandbox.scan_in_detail(), partial(check_access, RevertGrants(**grants)))
 
 
 @pytest.mark.parametrize(
@@ -56,9 +56,14 @@ def test_role_that_cannot_be_passed_is_refused(sandbox: Sandbox, grants: dict[st
 
 def test_allowed_changes_of_the_same_resource_stay_in_the_plan(sandbox: Sandbox) -> None:
     edit_state_machine(sandbox, roleArn=f"{ROLE}-admin", tracingConfiguration={"enabled": True})
-    (step,) = plan(sandbox).resources
-    (warning,) = (text for text in step.warnings if "revert role" in text)
-    assert warning.startswith("RoleArn: the revert role is not allowed")
+    check = partial(check_access, RevertGrants())
+    checked = plan(sandbox)
+    assert [step.properties for step in checked.resources] == [("TracingConfiguration",)]
+    assert [change.path for change in checked.refused[0].changes] == ["RoleArn"]
+    sandbox.clear_calls()
+    (result,) = sandbox.create_reverter(check_access=check).revert(checked)
+    assert result.status is RevertStatus.REVERTED
+    assert ["roleArn" in request for _, request in sandbox.calls] == [False]
 
 
 def test_unchanged_role_is_not_passed(sandbox: Sandbox) -> None:
@@ -76,18 +81,7 @@ def test_type_or_resource_missing_from_the_configuration_is_reported(sandbox: Sa
     assert "newer than `state_file`" in step.warnings[0]
 
 
-def test_cloud_control_handler_without_any_write_action_is_refused(sandbox: Sandbox) -> None:
-    glue = sandbox.client("glue")
-    glue.create_workflow(Name="nightly", Description="declared")
-    sandbox.record("Nightly", "AWS::Glue::Workflow", "nightly", {"Description": "declared"})
-    glue.update_workflow(Name="nightly", Description="edited")
-    (refusal,) = plan(sandbox).refused
-    actions = json.loads(refusal.reason.split("`")[1].removeprefix("extra_write_actions = "))
-    assert "glue:UpdateWorkflow" in actions
-    assert plan(sandbox, extra_actions=tuple(actions)) == sandbox.plan()
-
-
-def test_warning_on_a_removal_does_not_make_the_plan_stale(sandbox: Sandbox) -> None:
+def test_removal_that_the_role_cannot_send_is_not_offered(sandbox: Sandbox) -> None:
     sandbox.settings = ScanSettings(undeclared="drift")
     s3 = sandbox.client("s3")
     s3.create_bucket(Bucket="files")
@@ -101,5 +95,24 @@ def test_warning_on_a_removal_does_not_make_the_plan_stale(sandbox: Sandbox) -> 
     s3.put_bucket_policy(Bucket="files", Policy=json.dumps({"Statement": [statement]}))
     assert plan(sandbox) == sandbox.plan()
     checked = plan(sandbox, resource_types=("AWS::SQS::Queue",))
-    assert "s3:DeleteBucketPolicy" in checked.removals[0].items[0].warnings[0]
-    assert [result.status for result in sandbox.revert(checked)] == [RevertStatus.REVERTED]
+    assert "s3:DeleteBucketPolicy" in checked.removals[0].items[0].cannot
+
+
+def test_planning_sends_no_write(sandbox: Sandbox) -> None:
+    edit_state_machine(sandbox, roleArn=f"{ROLE}-admin")
+    sandbox.clear_calls()
+    assert sandbox.plan().resources
+    assert sandbox.calls == []
+
+
+def test_rule_is_enabled_again_without_passing_its_role(sandbox: Sandbox) -> None:
+    events = sandbox.client("events")
+    rule = {"Name": "nightly", "ScheduleExpression": "rate(1 day)", "RoleArn": ROLE}
+    sandbox.record("Nightly", "AWS::Events::Rule", events.put_rule(**rule)["RuleArn"], rule)
+    events.disable_rule(Name="nightly")
+    assert plan(sandbox).refused == ()
+    sandbox.clear_calls()
+    assert [result.status for result in sandbox.revert()] == [RevertStatus.REVERTED]
+    assert sandbox.list_writes() == ["EnableRule"]
+    events.put_rule(**rule | {"ScheduleExpression": "rate(2 days)"})
+    assert "iam:PassRole" in plan(sandbox).refused[0].reason

@@ -20,6 +20,7 @@ from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation import desired, revert_worker
+from driftwarden.remediation.dry_run import DryRun, DryRunner
 from driftwarden.remediation.plan_models import PlanContent, PlanItem
 from driftwarden.remediation.update import UpdateContext
 from driftwarden.resources.registry import get_declaration, list_types
@@ -60,6 +61,7 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
     monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
     monkeypatch.setattr(revert_worker, "apply_update", write)
+    monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())  # Random values make no valid request.
     return live
 
 

@@ -120,7 +120,7 @@ def test_undeclared_replica_is_never_deleted(sandbox: Sandbox) -> None:
     )
     sandbox.settings = ScanSettings(undeclared="drift")
     (reason,) = sandbox.list_refusal_reasons()
-    assert "replicas that are not in the baseline are deleted" in reason
+    assert "a removed replica is deleted" in reason
     sandbox.clear_calls()
     sandbox.revert()
     assert sandbox.calls == []

@@ -95,10 +95,8 @@ def test_encrypted_value_is_never_put(sandbox: Sandbox, field: str) -> None:
     parameter.put(**{field: "something else"})
     parameter.tag(team="other")
     sandbox.clear_calls()
-    results = sandbox.revert()
-    assert [(result.status, "SecureString" in result.reason) for result in results] == [
-        (RevertStatus.FAILED, True)
-    ]
+    assert "SecureString" in sandbox.list_refusal_reasons()[0]
+    assert [result.status for result in sandbox.revert()] == [RevertStatus.REVERTED]
     assert sandbox.list_writes() == ["AddTagsToResource"]
 
 

@@ -266,8 +266,12 @@ def test_first_scans_are_right() -> None:
 
 
 @pytest.mark.slow
-def test_reverts_send_requests_that_aws_accepts() -> None:
-    *faults, summary = run_scorer(TOOLS / "score_reverts.py", CORPUS / "open" / "revert-cases.jsonl")
+@pytest.mark.parametrize(
+    ("scorer", "cases"),
+    [("score_reverts.py", "revert-cases.jsonl"), ("score_reverts_2.py", "revert-cases-2.jsonl")],
+)
+def test_reverts_send_requests_that_aws_accepts(scorer: str, cases: str) -> None:
+    *faults, summary = run_scorer(TOOLS / scorer, CORPUS / "open" / cases)
     right, total = parse_metrics(r"right (\d+) of (\d+)", summary)
     assert (faults, right) == ([], total)
 

@@ -81,7 +81,9 @@ def test_recorded_models_can_be_reverted() -> None:
         record = ResourceState(
             logical_id="Subject", resource_type=name, physical_id="id", properties=case["properties"]
         )
-        patch = build_patch(record, template=record.properties, live=live, desired=recorded, drifted=path[:1])
+        patch = build_patch(
+            record, template=record.properties, live=live, desired=recorded, drifted=path[:1], stored=live
+        )
         if patch.refused:
             if "update" in schema.get("handlers", {}):
                 refused[name] = patch.refused

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 from unittest.mock import patch
 
@@ -26,6 +29,18 @@ from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.digests import digest_value
 
 REF = StackRef("Shop", "eu-west-1")
+
+
+_CLIENTS = Clients(region=REF.region)
+_CLIENTS.__dict__["account_id"] = "111122223333"
+
+
+@dataclass(frozen=True, kw_only=True)
+class _OfflineAccess(ReadAccess):
+    live: Properties
+
+    def request(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
+        return {"ResourceDescription": {"Properties": json.dumps(self.live)}, "Versions": []}
 
 
 def make_scanner(
@@ -78,9 +93,19 @@ def scan_offline(
 def rescan_offline(
     scanner: ResourceScanner, record: ResourceState, live: Properties, settings: ScanSettings
 ) -> ResourceScanResult:
-    """Return the evaluated result for one resource, without listing children."""
+    """Return the evaluated result for one resource, without listing children.
+
+    A dry run of its writers gets `live` from Cloud Control, and empty responses from other APIs.
+    """
     with (
         patch("driftwarden.scan.resource.run_read", return_value=LiveResource(live)),
         patch("driftwarden.scan.resource.find_parent_type", return_value=None),
     ):
-        return rescan_resource(scanner, record, settings)
+        result = rescan_resource(scanner, record, settings)
+    if read := result.read_context:
+        read.access = _OfflineAccess(
+            region=REF.region, clients=_CLIENTS, rate_limiter=RateLimiter(), live=live
+        )
+        names = re.findall(r"\{main\.(\w+)\}", repr(read.spec.writes))
+        read.responses["main"] = dict.fromkeys(names, f"arn:aws:service:{REF.region}:111122223333:it")
+    return result

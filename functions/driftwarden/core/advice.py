@@ -18,7 +18,10 @@ RESTORE_BY_HAND: Final = "restore the value in the AWS console or CLI"
 DEPLOY_CHANGE: Final = "change a property of this resource in the template, then deploy"
 RESTORE_STATE: Final = "restore an earlier S3 version of state.json"
 CHECK_DECLARATION: Final = f"check the template or, for a cdkd stack, {RESTORE_STATE}"
-_DRIFT_AWARE_CHANGE_SET: Final = "a change set with `--deployment-mode REVERT_DRIFT`"
+DRIFT_AWARE_CHANGE_SET: Final = (
+    "A change set with `--deployment-mode REVERT_DRIFT` may also recreate it, but acts on the whole stack: "
+    "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"
+)
 _REMOVE_AND_ADD: Final = "Remove it from the app and deploy, then add it back and deploy"
 
 
@@ -74,9 +77,8 @@ SOURCE_ADVICE: Final = {
         repair="Unreadable resources: check the stack's events and template, then update the stack",
         rules_file="ignore.toml in the control bucket",
         other_account="add --role-arn with a role in account {account}",
-        recreate=f"{_REMOVE_AND_ADD}, or try {_DRIFT_AWARE_CHANGE_SET}",
-        replace=f"try {_DRIFT_AWARE_CHANGE_SET}, or change the property in the template and deploy, which "
-        "may recreate the resource without its data",
+        replace="change the property in the template and deploy, which may recreate the resource without "
+        "its data",
         accept_prompt="Accept {count} value(s) of {stack}, without changing its template",
         accepted="{stack}: {count} value(s) accepted. CloudFormation does not know the accepted values and "
         "may overwrite them; to keep them, put them into the template",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import groupby
 from typing import TypeAlias
 
@@ -13,6 +14,7 @@ from driftwarden.core.errors import DriftwardenError, UpdateFailed
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.remediation.dry_run import DryRunner
 from driftwarden.remediation.plan_models import RemovalMethod, RevertStatus
 from driftwarden.remediation.revert_jobs import RevertJob, RevertResult
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
@@ -44,7 +46,7 @@ def select_removals(job: RevertJob, scanned: ResourceScanResult) -> list[Additio
     ]
 
 
-def plan_child_removal(addition: Addition) -> RemovalMethod:
+def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRunner) -> RemovalMethod:
     """Return how an addition is removed, or why it cannot be."""
     removal = addition.collection.removal
     if isinstance(removal, str):
@@ -53,12 +55,17 @@ def plan_child_removal(addition: Addition) -> RemovalMethod:
         return RemovalMethod(cannot="its definition could not be read")
     if removal.refuse and (refusal := removal.refuse(addition.child)):
         return RemovalMethod(cannot=refusal)
+    update = UpdateContext(read.refresh(), clients=None, desired={}, live={}, drifted=frozenset())
+    update.read_context.responses["child"] = addition.child
+    run = runner.run_writer(update, partial(_send_writes, removal))
+    if run.blocker:
+        return RemovalMethod(cannot=run.blocker[1])
     condition = ", if nothing is attached to it by then" if removal.has_dependents else ""
     is_new = addition.difference.expected is ABSENT
     accepted = () if is_new else ("it was accepted earlier; it is removed, not restored",)
     return RemovalMethod(
-        how=" and ".join(write.operation for write in removal.writes) + condition,
-        warnings=(removal.warning, *accepted),
+        how=" and ".join(run.operations) + condition,
+        warnings=(removal.warning, *accepted, *run.warnings),
     )
 
 
@@ -119,7 +126,11 @@ class ChildRemover:
             pause=self.pause,
             check_stack=self.check_stack,
         )
-        for write in removal.writes:
-            request = read.fill(write.params)
-            if request is not ABSENT:
-                update.call(write.operation, request, already_applied_codes=write.already_applied_codes)
+        _send_writes(removal, update)
+
+
+def _send_writes(removal: Removal, update: UpdateContext) -> None:
+    for write in removal.writes:
+        request = update.fill(write.params)
+        if request is not ABSENT:
+            update.call(write.operation, request, already_applied_codes=write.already_applied_codes)

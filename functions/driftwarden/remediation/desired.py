@@ -45,7 +45,6 @@ class DesiredProperties:
 
     Attributes:
         values: The properties, including resolved secrets.
-        template: The declared properties, with references resolved.
         drifted: Names of the top-level properties to write.
         preserved: Tag keys written by AWS services.
         left_alone: Live-only values that are kept because there is no observed baseline.
@@ -55,7 +54,6 @@ class DesiredProperties:
     """
 
     values: dict[str, Any] = field(default_factory=dict, repr=False)
-    template: Properties = field(default_factory=dict, repr=False)
     drifted: frozenset[str] = frozenset()
     preserved: list[str] = field(default_factory=list)
     left_alone: list[str] = field(default_factory=list)
@@ -180,7 +178,7 @@ class _BaselineMerger:
         *,
         strict: bool,
     ) -> None:
-        self.desired = DesiredProperties(template=baseline.template_values)
+        self.desired = DesiredProperties()
         self.differ = ResourceDiffer.from_record(record, replace_masks_with_unknown(baseline.values), context)
         self._record = record
         self._baseline = baseline

@@ -30,6 +30,26 @@ def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None)
     return next((answer for answer in answers if not answer.is_yes), YES)
 
 
+def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | None) -> list[PlanItem]:
+    """Return the items that a scan shows unreverted, if each still has the value from before the revert.
+
+    An eventually consistent API can return that value again. Any other value is a new edit, and gives [].
+    """
+    live = (
+        {finding.path: finding.live for finding in result.findings if not finding.suppression}
+        if result
+        else {}
+    )
+    pending = [item for item in items if not _check_item(item, result).is_yes]
+    is_stale = all(
+        item.path_segments in live
+        and strip_fingerprints(live[item.path_segments])
+        == strip_fingerprints(item.to_dict().get("from", ABSENT))
+        for item in pending
+    )
+    return pending if is_stale else []
+
+
 def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     path, planned = item.path_segments, item.to_dict()
     if result is None or result.live is None or result.resolved_baseline is None:

@@ -270,7 +270,7 @@ class RemovableResource(_PlanEntry):
     live_digest: str
 
     def matches(self, before: Self) -> bool:
-        """Compare without warnings, because the gate adds some after planning."""
+        """Compare without warnings, because some depend on values that can change at any time."""
         warnings = {item.path: item.warnings for item in self.items}
         items = tuple(item.model_copy(update={"warnings": warnings.get(item.path)}) for item in before.items)
         return super().matches(before.model_copy(update={"items": items}))

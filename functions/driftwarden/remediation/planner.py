@@ -23,6 +23,7 @@ from driftwarden.remediation import preconditions
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties, add_expected_values, build_desired
 from driftwarden.remediation.digest import compute_live_digest
+from driftwarden.remediation.dry_run import AccessCheck, Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.items import ItemBuilder
 from driftwarden.remediation.order import sort_by_dependency
 from driftwarden.remediation.plan_models import (
@@ -36,7 +37,6 @@ from driftwarden.remediation.plan_models import (
     StateObjectRef,
     sort_by_severity,
 )
-from driftwarden.remediation.preconditions import Blocker
 from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blocker, plan_removal
 from driftwarden.remediation.risks import rate_plan, sort_risks
@@ -80,8 +80,10 @@ ResourcePlan: TypeAlias = tuple[ResolvedStep | None, list[RefusedResource]]
 """The update of one resource, if it needs one, and the refusals for what that excludes."""
 
 
-def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
+def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = None) -> PlanContent:
     """Plan the revert of one stack from the result of `scan_with_details`.
+
+    The writers run without sending. What they refuse, or `check_access` denies, is refused in the plan.
 
     Returns:
         The redacted updates, optional removals and refusals, each sorted by severity, with their risks and
@@ -105,13 +107,13 @@ def plan_stack(stack_scan: StackScanDetails) -> PlanContent:
         if resource.cause in (NotComparedCause.UNREADABLE_RECORD, NotComparedCause.UNREADABLE_MAP)
     ]
     for result in stack_scan.results:
-        resolved, refusals = plan_resource(result, scanner, stack_scan.settings)
+        resolved, refusals = plan_resource(result, scanner, stack_scan.settings, check_access=check_access)
         refused += refusals
         if resolved:
             steps.append(resolved.step)
             risks += resolved.risks
         if removal := plan_removal(
-            result, scanner, stack_scan.settings.only, resolved.step if resolved else None
+            result, scanner, stack_scan.settings.only, resolved.step if resolved else None, check_access
         ):
             removals.append(removal.removal)
             risks += removal.risks
@@ -135,6 +137,7 @@ def plan_resource(
     scanner: ResourceScanner,
     settings: ScanSettings,
     paths: Container[Path] | None = None,
+    check_access: AccessCheck | None = None,
 ) -> ResourcePlan:
     """Plan the update of one resource. Removals are planned by `plan_removal`.
 
@@ -143,6 +146,7 @@ def plan_resource(
         scanner: The scanner of the resource's stack.
         settings: The scan's settings, which decide what counts as drift.
         paths: Narrows the plan to the findings at these printed paths.
+        check_access: Checks the requests against the role that will send them.
     """
     result = prepare_recreation(result, scanner)
     record, resource, baseline = result.record, result.resource, result.resolved_baseline
@@ -168,7 +172,8 @@ def plan_resource(
     if baseline.cause is NotComparedCause.REFUSED:
         return None, [refuse(RefusalKind.UNRESOLVABLE, baseline.reason), *refusals]
     try:
-        step, blocked = _ResourcePlanner(result, baseline, scanner, groups[None], physical_id, builder).plan()
+        planner = _ResourcePlanner(result, baseline, scanner, groups[None], physical_id, builder)
+        step, blocked = planner.plan(DryRunner(result, check_access))
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
         fault = log_internal_error(
@@ -245,13 +250,19 @@ class _ResourcePlanner:
         if from_snapshot:
             add_expected_values(self.desired, record, baseline, self.context, from_snapshot, ignored)
         self._keep_protected_values()
-        self.refused = self._exclude_blocked()
+        self.refused = {name: (RefusalKind.UNRESOLVABLE, text) for name, text in self.desired.refused.items()}
 
-    def plan(self) -> ResourcePlan:
+    def plan(self, runner: DryRunner) -> ResourcePlan:
+        if not self.is_recreation:
+            self._exclude(preconditions.find_blockers(self.record, self.desired, self.live, self.context))
         if reason := self._explain_lost_masks():
             return None, [self._refuse(RefusalKind.UNRESOLVABLE, reason)]
+        if not self.is_recreation:
+            self._exclude(runner.find_blockers(self.desired))
+        elif not self.refused and (blocker := runner.run(self.desired).blocker):
+            self._exclude(dict.fromkeys(self.desired.drifted, blocker))
         if self.desired.drifted and not (self.is_recreation and self.refused):
-            return self._build_step(), list(self._iter_property_refusals())
+            return self._build_step(runner.run(self.desired).warnings), list(self._iter_property_refusals())
         if not self.refused:
             return None, [self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())]
         # Report one refusal with all reasons, under the kind with the highest priority.
@@ -276,19 +287,9 @@ class _ResourcePlanner:
             if value == live:
                 desired.drifted -= {name}
 
-    def _exclude_blocked(self) -> dict[str, Blocker]:
-        """Reset blocked properties to their live values and return the blockers by name."""
-        desired = self.desired
-        blockers = {name: (RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
-        if not self.is_recreation:
-            blockers |= preconditions.find_blockers(self.record, desired, self.live, self.context)
-        for name in blockers.keys() & desired.drifted:
-            if name in self.live:
-                desired.values[name] = self.live[name]
-            else:
-                desired.values.pop(name, None)
-        desired.drifted -= blockers.keys()
-        return blockers
+    def _exclude(self, blockers: dict[str, Blocker]) -> None:
+        self.refused |= blockers
+        self.desired = exclude_properties(self.desired, self.refused, self.live)
 
     def _iter_property_refusals(self) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
@@ -296,7 +297,7 @@ class _ResourcePlanner:
             if names:
                 yield self._refuse(kind, _join_reasons(self.refused[name] for name in sorted(names)), names)
 
-    def _build_step(self) -> ResolvedStep:
+    def _build_step(self, warnings: Iterable[str]) -> ResolvedStep:
         desired = self.desired
         written = list_written_paths(self.record, self.live, desired.values)
         reverted = tuple(item for item in self.differences if overlaps(item.path, written))
@@ -316,7 +317,7 @@ class _ResourcePlanner:
             preserved=self._redact_all(desired.preserved),
             left_alone=self._redact_all(desired.left_alone),
             kept=self._redact_all(map(format_path, kept)),
-            warnings=self._redact_all(self._iter_warnings(reverted, complete.desired)),
+            warnings=self._redact_all((*self._iter_warnings(reverted, complete.desired), *warnings)),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
         return ResolvedStep(step=step, desired=desired, risks=self.builder.risks)
@@ -328,7 +329,6 @@ class _ResourcePlanner:
             yield f"a value names {unread}, which could not be read and may no longer exist"
         if not self.is_recreation:
             yield from preconditions.list_warnings(self.record, complete, self.live)
-            yield from preconditions.plan_patch(self.record, complete, self.live).warnings
         yield from list_conflict_warnings(self.record, self.desired, self.context)
         for item in reverted:
             path = format_path(item.printed_path) or self.record.logical_id

@@ -1,11 +1,10 @@
-"""Find what blocks a revert or makes it risky, before any request is sent."""
+"""Find what the declarations and the stack say against a revert. The writers' own checks run in `dry_run`."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
@@ -15,9 +14,8 @@ from driftwarden.compare.siblings.autoscaling import is_element_scaled
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.remediation.cloud_control import Patch, build_patch
-from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.dry_run import Blocker
 from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.remediation.shared_resources import find_conflicts
 from driftwarden.remediation.update import list_write_operations
@@ -28,8 +26,6 @@ from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning
-
-Blocker: TypeAlias = tuple[RefusalKind, str]
 
 
 def find_blockers(
@@ -48,32 +44,7 @@ def find_blockers(
         },
         **_find_unreadable(record, desired, live),
     }
-    blockers = {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
-    # Refusing one property changes the model that the others are sent in.
-    while refused := plan_patch(record, desired, live, excluded=blockers).refused:
-        blockers |= {name: (RefusalKind.UPDATE_NOT_SUPPORTED, reason) for name, reason in refused.items()}
-    return blockers
-
-
-def plan_patch(
-    record: ResourceState, desired: DesiredProperties, live: Properties, excluded: Container[str] = ()
-) -> Patch:
-    """Build the Cloud Control patch for a plan. It is empty if no property is written that way."""
-    names = [name for name in desired.drifted if name not in excluded and uses_cloud_control(record, name)]
-    if not names:
-        return Patch()
-    update = add_dependents(record.resource_type, replace(desired, drifted=frozenset(names)), live)
-    patch = build_patch(
-        record,
-        template=desired.template,
-        live=live,
-        desired=update.desired.values,
-        drifted=update.desired.drifted,
-        omitted=update.omitted,
-    )
-    # A dependent property that cannot be sent blocks the properties that it depends on.
-    reasons = [reason for name, reason in patch.refused.items() if name not in names]
-    return replace(patch, refused=dict.fromkeys(names, reasons[0])) if reasons else patch
+    return {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
 
 
 def _find_create_only(

@@ -31,23 +31,23 @@ from driftwarden.remediation.child_removal import plan_child_removal
 from driftwarden.remediation.dependents import Dependent, add_dependents
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.digest import compute_live_digest
+from driftwarden.remediation.dry_run import AccessCheck, DryRun, DryRunner
 from driftwarden.remediation.items import ItemBuilder
 from driftwarden.remediation.plan_models import (
     PlannedResource,
     PlanRisk,
+    RefusalKind,
     RemovableResource,
     RemovalMethod,
     sort_by_severity,
 )
-from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings, plan_patch
+from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings
 from driftwarden.remediation.scope import is_removal
 from driftwarden.remediation.snapshot_values import find_snapshot_refusal, is_initial
 from driftwarden.remediation.target_values import choose_target, has_replacement
-from driftwarden.remediation.update import is_unset, list_write_operations
-from driftwarden.resources.registry import select_reader
+from driftwarden.remediation.update import is_unset
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
-from driftwarden.resources.spec.types import Prop, TagWrite, Write
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.mask import get_nested_value
@@ -64,8 +64,6 @@ Source: the CloudWatch Logs, CloudTrail and Config user guides.
 _UNKNOWN_ACCEPTANCES_REASON: Final = "the accepted values could not be loaded, and this may be one of them"
 
 OTHER_OWNER_REASON: Final = "stack {} declares it; revert that stack"
-
-_REMOVAL_VERBS: Final = ("Delete", "Detach", "Disassociate", "Remove", "Revoke")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,6 +89,7 @@ def plan_removal(
     scanner: ResourceScanner,
     only: ResourceSelector = SELECT_ALL,
     step: PlannedResource | None = None,
+    check_access: AccessCheck | None = None,
 ) -> ResolvedRemoval | None:
     """Plan the removals for one resource. Return None if it has no unsuppressed, undeclared values.
 
@@ -98,10 +97,11 @@ def plan_removal(
     """
     shown = [parse_path(item.path) for change in (step.changes if step else ()) for item in change.dependents]
     differences = [item for item in _iter_undeclared(result, scanner) if not is_within(item.path, shown)]
-    if not differences or result.resolved_baseline is None:
+    if not differences or result.resolved_baseline is None or result.read_context is None:
         return None
     builder = ItemBuilder(result, scanner, only)
-    return _RemovalPlanner(result, result.resolved_baseline, scanner).plan(differences, builder)
+    runner = DryRunner(result, check_access)
+    return _RemovalPlanner(result, result.resolved_baseline, scanner, runner).plan(differences, builder)
 
 
 def _iter_undeclared(result: ResourceScanResult, scanner: ResourceScanner) -> Iterator[Difference]:
@@ -189,8 +189,13 @@ class _RemovalPlanner:
     """Plans the removal of one resource's undeclared values."""
 
     def __init__(
-        self, result: ResourceScanResult, baseline: ResolvedBaseline, scanner: ResourceScanner
+        self,
+        result: ResourceScanResult,
+        baseline: ResolvedBaseline,
+        scanner: ResourceScanner,
+        runner: DryRunner,
     ) -> None:
+        self.runner = runner
         self.result = result
         self.record = result.record
         self.baseline = baseline
@@ -202,9 +207,13 @@ class _RemovalPlanner:
         self.dependents: dict[Path, Sequence[Dependent]] = {}
 
     def plan(self, differences: Sequence[Difference], builder: ItemBuilder) -> ResolvedRemoval:
+        methods: dict[Path, RemovalMethod] = {
+            item.printed_path: self._choose_method(item, builder) for item in differences
+        }
+        methods |= self._refuse_combinations([path for path in self.edits if not methods[path].cannot])
         items = sort_by_severity(
             builder.build_removal(
-                item, self._choose_method(item, builder), self.dependents.get(item.printed_path, ())
+                item, methods[item.printed_path], self.dependents.get(item.printed_path, ())
             )
             for item in differences
         )
@@ -219,6 +228,14 @@ class _RemovalPlanner:
         )
         return ResolvedRemoval(removal=removal, edits=self.edits, risks=builder.risks)
 
+    def _refuse_combinations(self, paths: Sequence[Path]) -> dict[Path, RemovalMethod]:
+        """Keep the values that can be removed alone but not with the others, such as the last egress rule."""
+        refused = {}
+        while len(paths) > 1 and (blocker := self._simulate(*(self.edits[p] for p in paths))[1].blocker):
+            *paths, last = paths
+            refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker[1]}")
+        return refused
+
     def _choose_method(self, difference: Difference, builder: ItemBuilder) -> RemovalMethod:
         if difference.owner_stack:
             return RemovalMethod(cannot=OTHER_OWNER_REASON.format(difference.owner_stack))
@@ -228,7 +245,9 @@ class _RemovalPlanner:
             return RemovalMethod(cannot=reason)
         try:
             if difference.kind is Kind.ADDITION and self.result.children:
-                return plan_child_removal(self.result.children.additions[difference.path])
+                return plan_child_removal(
+                    self.result.children.additions[difference.path], self.result.children.read, self.runner
+                )
             if has_replacement(difference):
                 return self._plan_replacement(difference)
             return self._plan_edit(_wrap_element(difference, self.record.resource_type))
@@ -240,11 +259,12 @@ class _RemovalPlanner:
 
     def _plan_replacement(self, target: Difference) -> RemovalMethod:
         edit = _ValueEdit(self.record.resource_type, target.path, target.expected)
-        trial, reason = self._simulate(edit)
-        lost = list_data_losses(self.record, trial, self.live)
+        trial, run = self._simulate(edit)
+        if lost := list_data_losses(self.record, trial, self.live):
+            run = DryRun(blocker=(RefusalKind.REFUSED, f"it holds data: {lost[0]}"))
         origin = "AWS's initial" if is_initial(target) else "its earlier"
         how = f"set to {origin} value, {format_excerpt(self.result.redact(target).expected)}"
-        return self._register(target, edit, trial, f"it holds data: {lost[0]}" if lost else reason, how)
+        return self._register(target, edit, trial, run, how)
 
     def _plan_edit(self, change: Difference) -> RemovalMethod:
         prop = get_property(self.record.resource_type, change.path)
@@ -255,43 +275,47 @@ class _RemovalPlanner:
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
             if not edit.defaults:
                 return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
-        trial, reason = self._simulate(edit)
+        trial, run = self._simulate(edit)
         default = prop.get_default(self._get_live_parent(change.path))
-        if reason and default is not ABSENT:
+        if run.blocker and default is not ABSENT:
             fallback = _RemovalEdit(change.path, removed, default)
-            fallback_trial, fallback_reason = self._simulate(fallback)
-            if not fallback_reason:
-                edit, trial, reason = fallback, fallback_trial, ""
-        reason = self._find_refusal_reason(prop, change, removed, trial) or reason
-        return self._register(change, edit, trial, reason, self._describe_method(edit, trial))
+            fallback_trial, fallback_run = self._simulate(fallback)
+            if not fallback_run.blocker:
+                edit, trial, run = fallback, fallback_trial, fallback_run
+        if reason := self._find_refusal_reason(prop, change, removed, trial):
+            run = DryRun(blocker=(RefusalKind.REFUSED, reason))
+        how = " and ".join(run.operations).replace("UpdateResource", "a Cloud Control update")
+        if edit.defaults or edit.replacement is not ABSENT:
+            how = f"set to the documented default, {to_json_value(edit.defaults or edit.replacement)!r}"
+        return self._register(change, edit, trial, run, how)
 
     def _register(
         self,
         change: Difference,
         edit: _RemovalEdit | _ValueEdit,
         trial: DesiredProperties,
-        reason: str,
+        run: DryRun,
         how: str,
     ) -> RemovalMethod:
         prop = get_property(self.record.resource_type, change.path)
         self.edits[change.printed_path] = edit
         redact = self.baseline.redactor.redact_text
-        if reason:
-            return RemovalMethod(cannot=redact(reason))
+        if run.blocker:
+            return RemovalMethod(cannot=redact(run.blocker[1]))
         complete = add_dependents(self.record.resource_type, trial, self.live)
         self.dependents[change.printed_path] = complete.dependents
-        warnings = tuple(map(redact, self._iter_warnings(prop, complete.desired)))
+        warnings = tuple(map(redact, (*self._iter_warnings(prop, complete.desired), *run.warnings)))
         return RemovalMethod(how=redact(how), warnings=warnings)
 
-    def _simulate(self, edit: _RemovalEdit | _ValueEdit) -> tuple[DesiredProperties, str]:
+    def _simulate(self, *edits: _RemovalEdit | _ValueEdit) -> tuple[DesiredProperties, DryRun]:
         values = dict(self.live)
-        edit.apply(values)
-        top = str(edit.path[0])
-        trial = DesiredProperties(
-            values=values, template=self.baseline.template_values, drifted=frozenset((top,))
-        )
-        blocker = find_blockers(self.record, trial, self.live, self.context).get(top)
-        return trial, blocker[1] if blocker else ""
+        for edit in edits:
+            edit.apply(values)
+        names = frozenset(str(edit.path[0]) for edit in edits)
+        trial = DesiredProperties(values=values, drifted=names)
+        blockers = find_blockers(self.record, trial, self.live, self.context)
+        blocker = next((blockers[name] for name in sorted(names & blockers.keys())), None)
+        return trial, DryRun(blocker=blocker) if blocker else self.runner.run(trial)
 
     def _find_refusal_reason(
         self, prop: PropertyContext, change: Difference, removed: Any, trial: DesiredProperties
@@ -308,39 +332,11 @@ class _RemovalPlanner:
             return f"{format_path(change.printed_path)} can only be set when the resource is created"
         return ""
 
-    def _describe_method(self, edit: _RemovalEdit, trial: DesiredProperties) -> str:
-        top = str(edit.path[0])
-        if edit.defaults or edit.replacement is not ABSENT:
-            return f"set to the documented default, {to_json_value(edit.defaults or edit.replacement)!r}"
-        prop = self._get_declaration((top,))
-        remaining = trial.values.get(top, ABSENT)
-        if prop is None:
-            return "a Cloud Control update that removes the property"
-        if prop.remove is not None and is_unset(remaining):
-            return prop.remove.operation
-        for write in prop.writes:
-            if isinstance(write, TagWrite):
-                return write.untag
-            if isinstance(write, Write) and is_unset(remaining) and prop.reset_value is not ABSENT:
-                return f"{write.operation} with {to_json_value(prop.reset_value)!r} (the unset value)"
-        operations = [
-            call.operation for write in prop.writes if write for call in list_write_operations(write)
-        ]
-        # Removing a whole property needs only the delete operations.
-        removal_operations = (
-            [name for name in operations if name.startswith(_REMOVAL_VERBS)] if len(edit.path) == 1 else []
-        )
-        return " or ".join(dict.fromkeys(removal_operations or operations)) or "an update without it"
-
     def _iter_warnings(self, prop: PropertyContext, trial: DesiredProperties) -> Iterator[str]:
         warnings = list_warnings(self.record, trial, self.live)
         yield from warnings
-        yield from plan_patch(self.record, trial, self.live).warnings
         if not warnings and not is_tag_property(prop.name):
             yield f"{prop.name}: anything that depends on this undeclared value may stop working"
-
-    def _get_declaration(self, path: Path) -> Prop | None:
-        return select_reader(self.record).properties.get(str(path[0]))
 
     def _get_live_parent(self, path: Path) -> Mapping[str, Any]:
         """Return the live object that contains `path`, or {} if the parent is a list."""

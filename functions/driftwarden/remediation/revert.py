@@ -22,6 +22,7 @@ from driftwarden.core.model import (
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.child_removal import RemovalClientFactory
 from driftwarden.remediation.confirmation import ConfirmationRecorder
+from driftwarden.remediation.dry_run import AccessCheck
 from driftwarden.remediation.order import find_dependencies, run_in_dependency_order
 from driftwarden.remediation.plan_models import (
     PlanContent,
@@ -52,6 +53,8 @@ class Reverter:
     """Returns clients scoped to one resource, given its state and live properties. Default: `clients`."""
     get_removal_clients: RemovalClientFactory | None = None
     """Returns clients scoped to the removal of one child. Default: `clients`."""
+    check_access: AccessCheck | None = None
+    """The check with which the plan was created."""
 
     def revert(
         self,
@@ -120,6 +123,7 @@ class Reverter:
             clients=self.clients,
             get_write_clients=self.get_write_clients,
             get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
+            check_access=self.check_access,
             lock=lock,
             check_stack=lambda: self.store.check_writable(state.ref, state.origin.etag),
             timeouts=self.timeouts,

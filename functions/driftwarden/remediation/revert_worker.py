@@ -31,6 +31,7 @@ from driftwarden.core.model import (
 from driftwarden.remediation.child_removal import ChildRemover, RemovalClientFactory, select_removals
 from driftwarden.remediation.dependents import CompleteUpdate, add_dependents
 from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.dry_run import AccessCheck, redact_update_text
 from driftwarden.remediation.evidence import check_reverted
 from driftwarden.remediation.plan_models import (
     RefusalKind,
@@ -54,7 +55,6 @@ from driftwarden.scan.additions import Addition
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, rescan_resource
-from driftwarden.secrets import ResolvedBaseline, redact_request_values
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock
 
@@ -78,6 +78,7 @@ class RevertWorker:
     before_write: Callable[[str], None]
     state_changed: bool
     refresh_other_stacks: Callable[[], OtherStacks]
+    check_access: AccessCheck | None = None
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
@@ -186,13 +187,15 @@ class RevertWorker:
         unchanged = DesiredProperties(values=dict(scanned.live or {}))
         if job.step is None:
             return unchanged
-        planned, refusals = plan_resource(scanned, self.scanner, self.settings)
+        planned, refusals = plan_resource(scanned, self.scanner, self.settings, None, self.check_access)
         if planned and not planned.step.matches(job.step):
             return job.build_result(
                 RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
             )
         if planned and any(change.path_segments not in job.paths for change in job.step.changes):
-            planned, refusals = plan_resource(scanned, self.scanner, self.settings, job.paths)
+            planned, refusals = plan_resource(
+                scanned, self.scanner, self.settings, job.paths, self.check_access
+            )
         if refusal := None if planned else job.step.find_refusal(refusals):
             return job.build_result(_STATUS_BY_REFUSAL[refusal.kind], refusal.reason)
         return unchanged if planned is None else planned.desired
@@ -206,8 +209,10 @@ class RevertWorker:
         unlisted = scanned.children.failures if scanned.children else {}
         if any(item.path_segments[0] in unlisted for item in job.removal.removable):
             return job.build_result(RevertStatus.FAILED, scanned.resource.reason), frozenset()
-        planned, _ = plan_resource(scanned, self.scanner, self.settings)
-        resolved = plan_removal(scanned, self.scanner, self.settings.only, planned.step if planned else None)
+        planned, _ = plan_resource(scanned, self.scanner, self.settings, None, self.check_access)
+        resolved = plan_removal(
+            scanned, self.scanner, self.settings.only, planned.step if planned else None, self.check_access
+        )
         if resolved is None:
             return desired, frozenset()
         if not resolved.removal.matches(job.removal):
@@ -245,15 +250,17 @@ class RevertWorker:
         except UpdateNotSupported as error:
             return job.build_result(
                 RevertStatus.UPDATE_NOT_SUPPORTED,
-                _format_error(error, update, scanned.resolved_baseline),
+                redact_update_text(str(error), update, scanned.resolved_baseline),
             )
         except UpdateInProgress as error:
             sent = replace(sent, reason=str(error), is_in_progress=True)
         except (UpdateFailed, ReadError) as error:
-            sent = sent.add_note(RevertStatus.FAILED, _format_error(error, update, scanned.resolved_baseline))
+            sent = sent.add_note(
+                RevertStatus.FAILED, redact_update_text(str(error), update, scanned.resolved_baseline)
+            )
         except ResourceDeletedError:
             sent = sent.add_note(RevertStatus.FAILED, "the resource was deleted")
-        if not (update.sent_operations or update.withheld or sent.status is RevertStatus.FAILED):
+        if not (update.requests or update.withheld or sent.status is RevertStatus.FAILED):
             # Without a request there is nothing to wait for.
             reason = f"no request can make this change, so nothing was sent; {RESTORE_BY_HAND}"
             sent = job.build_result(RevertStatus.NOT_CONVERGED, reason)
@@ -264,6 +271,7 @@ class RevertWorker:
             before=scanned.live,
             desired=complete.expected,
             sent=update.drifted,
+            dependents=complete.dependents,
             drifted=frozenset(item.path for item in scanned.differences),
             removed=frozenset(item.path for item in scanned.differences if item.printed_path in removed),
             from_snapshot=tuple(
@@ -341,10 +349,3 @@ def _add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertRe
     if not withheld:
         return result
     return result.add_note(RevertStatus.UNRESOLVABLE, "; ".join(dict.fromkeys(withheld.values())))
-
-
-def _format_error(error: DriftwardenError, update: UpdateContext, baseline: ResolvedBaseline) -> str:
-    """Return the error message without request values, which AWS may echo."""
-    text = redact_request_values(str(error), update.desired, update.record, baseline)
-    # A Cloud Control patch also has the template's write-only values.
-    return redact_request_values(text, baseline.template_values, update.record, baseline)

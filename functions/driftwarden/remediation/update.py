@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import copy
 import time
+import uuid
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+from botocore.utils import ArgumentGenerator
+from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.denials import (
@@ -77,8 +80,19 @@ class RevertTimeouts:
     verify_delays: tuple[float, ...] = (0, 1, 2, 4, 8)
 
 
+@dataclass(frozen=True, slots=True)
+class WriteRequest:
+    """One write of an update, and the IAM action that authorizes it. `params` contain plaintext secrets."""
+
+    operation: str
+    action: str
+    params: Mapping[str, Any] = field(repr=False)
+
+
 class UpdateContext:
     """The values and API access for updating one resource.
+
+    Without `clients` it is a dry run: reads are sent, writes are validated and recorded, and nothing waits.
 
     Attributes:
         desired: All desired properties. Contains plaintext secrets: use it only in requests.
@@ -86,7 +100,8 @@ class UpdateContext:
         drifted: Names of the top-level properties to write.
         omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
         withheld: Reason, by name, for each property skipped because it contains a mask or reference.
-        sent_operations: The write operations that were sent. Copies share the set.
+        requests: The writes so far. Copies share the list.
+        warnings: What the requests do besides reverting. Copies share the list.
         has_timed_out: Whether AWS was still applying a request when a wait ended.
     """
 
@@ -94,12 +109,12 @@ class UpdateContext:
         self,
         read_context: ReadContext,
         *,
-        clients: Clients,
+        clients: Clients | None,
         desired: Properties,
         live: Properties,
         drifted: frozenset[str],
         omitted: frozenset[str] = frozenset(),
-        timeouts: RevertTimeouts,
+        timeouts: RevertTimeouts | None = None,
         pause: Callable[[float], None] = time.sleep,
         check_stack: Callable[[], None] = lambda: None,
     ) -> None:
@@ -116,10 +131,11 @@ class UpdateContext:
         self.drifted = drifted - self.withheld.keys()
         self.omitted = omitted
         self.spec = read_context.spec
-        self.sent_operations: set[str] = set()
+        self.requests: list[WriteRequest] = []
+        self.warnings: list[str] = []
         self.has_timed_out = False
         self._clients = clients
-        self._timeouts = timeouts
+        self._timeouts = timeouts or RevertTimeouts()
         self._pause = pause
         self._check_stack = check_stack
         self._declared_operations = _index_operations(self.spec)
@@ -135,6 +151,7 @@ class UpdateContext:
         record = self.record if service_id is ABSENT else replace(self.record, physical_id=service_id)
         other.spec = spec
         other.read_context = ReadContext(spec, record, source.access, source.siblings, source.properties)
+        other.read_context.prefetch_cache = source.prefetch_cache
         other.id, other.parts = other.read_context.id, other.read_context.parts
         other._declared_operations = _index_operations(spec)
         other._main_is_unread = True
@@ -210,6 +227,7 @@ class UpdateContext:
         )
         if patch.refused:
             raise UpdateNotSupported("; ".join(dict.fromkeys(patch.refused.values())))
+        self.warnings += patch.warnings
         return patch.operations
 
     def fill(self, template: Any, **extra: Any) -> Any:
@@ -237,7 +255,8 @@ class UpdateContext:
         """Call a declared write operation, retrying only on retryable error codes.
 
         Returns:
-            The response, or ABSENT on a listed error code that means the change is already applied.
+            The response, or ABSENT on a listed error code that means the change is already applied. A dry
+            run returns placeholders in the shape of the response, from which later requests can be built.
 
         Raises:
             UpdateWithheld: The request contains a mask or reference that is not in the live value. Nothing
@@ -259,6 +278,8 @@ class UpdateContext:
                 "wait timed out; revert again when AWS has finished",
                 operation=f"{service}:{operation}",
             )
+        if self._clients is None:
+            return self._simulate(operation, params)
         client = self._clients.single_attempt_client(service, region or self.region)
         params = convert_scalars(client.meta.service_model.operation_model(operation).input_shape, params)
         retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
@@ -266,7 +287,7 @@ class UpdateContext:
         while True:
             self.read_context.access.wait_for_quota(service, operation, region or self.region)
             self._require_unchanged_stack(f"{service}:{operation}")
-            self.sent_operations.add(operation)
+            self.requests.append(WriteRequest(operation, action, params))
             try:
                 return _check_failed_entries(
                     getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
@@ -280,16 +301,27 @@ class UpdateContext:
                     raise _build_update_error(error, f"{service}:{operation}", code, action) from error
                 self._pause(pause)
             except ParamValidationError as error:
-                raise UpdateFailed(
-                    f"{service}:{operation} was not sent, because parameter validation failed",
-                    operation=f"{service}:{operation}",
-                ) from error
+                raise _build_validation_error(f"{service}:{operation}") from error
             except BotoCoreError as error:
                 raise UpdateFailed(
                     f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
                     "have taken effect",
                     operation=f"{service}:{operation}",
                 ) from error
+
+    def _simulate(self, operation: str, params: Mapping[str, Any]) -> Any:
+        service, action = self._declared_operations[operation]
+        api = self.read_context.access.clients.retrying_client(service, self.region).meta.service_model
+        if operation not in api.operation_names:
+            raise UpdateFailed(f"the installed botocore does not know {service}:{operation}; upgrade it")
+        model = api.operation_model(operation)
+        tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
+        params = convert_scalars(model.input_shape, {**tokens, **params})
+        if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
+            raise _build_validation_error(f"{service}:{operation}")
+        self.requests.append(WriteRequest(operation, action, params))
+        generator = ArgumentGenerator(use_member_names=True)
+        return generator.generate_skeleton(model.output_shape) if model.output_shape else {}
 
     def _require_unchanged_stack(self, operation: str) -> None:
         try:
@@ -307,10 +339,12 @@ class UpdateContext:
         self.poll(refresh_and_check)
 
     def poll(self, condition: Callable[[], bool]) -> bool:
-        """Call `condition` until it returns true. Return False on timeout.
+        """Call `condition` until it returns true. Return False on timeout, and in a dry run.
 
         A timeout is a failure only if another request must follow, so it is `call` that raises.
         """
+        if self._clients is None:
+            return False
         for pause in () if self.has_timed_out else self._timeouts.poll_delays:
             if condition():
                 return True
@@ -380,6 +414,11 @@ def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mappin
         detail = " ".join(text for text in first.values() if isinstance(text, str))
         raise UpdateFailed(f"{operation} rejected some entries: {detail}", operation=operation)
     return response
+
+
+def _build_validation_error(operation: str) -> UpdateFailed:
+    """Botocore's report is left out, because it quotes the values."""
+    return UpdateFailed(f"{operation} was not sent, because parameter validation failed", operation=operation)
 
 
 def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:

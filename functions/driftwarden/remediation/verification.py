@@ -12,8 +12,9 @@ from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.remediation.dependents import Dependent
 from driftwarden.remediation.scope import find_side_effects, list_written_paths
 from driftwarden.secrets import ResolvedBaseline, build_finding
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
@@ -45,6 +46,7 @@ class WriteVerifier:
         sent: Names of the top-level properties that were sent.
         removed: Paths of the undeclared values that were removed.
         from_snapshot: The undone differences that a comparison with `baseline` does not show.
+        dependents: The other changes that the plan promised.
     """
 
     record: ResourceState
@@ -56,6 +58,7 @@ class WriteVerifier:
     sent: frozenset[str]
     removed: frozenset[Path] = field(repr=False)
     from_snapshot: tuple[Difference, ...] = ()
+    dependents: Sequence[Dependent] = ()
 
     def verify(self, after: Properties) -> WriteCheck:
         """Compare the properties that were read after the write with the expected result.
@@ -86,7 +89,15 @@ class WriteVerifier:
             )
             == 1
         )
-
+        # AWS can go on returning a field that no longer applies, which matters only if it is drift.
+        remaining += (
+            Difference(path=item.path, expected=item.value, live=item.live)
+            for item in self.dependents
+            if item.value is not UNKNOWN
+            and get_value(after, item.path) == item.live
+            and (item.value is not ABSENT or overlaps(item.path, [other.path for other in new]))
+            and not overlaps(item.path, [other.path for other in remaining])
+        )
         written = list_written_paths(self.record, self.before, self.desired)
         before = self.before or after  # An attachment that was put back had no values to change.
         effects = find_side_effects(self.record, self.context, before, after, written)

@@ -10,11 +10,13 @@ from driftwarden.aws.denials import READ_ACTION_PATTERN
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.permissions import (
     CLOUD_CONTROL_WRITES,
+    list_default_types,
     list_handler_read_actions,
     list_removal_actions,
     list_write_actions,
 )
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE, SERVICE
+from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import find_service_reader, select_writer
 from driftwarden.resources.schema.store import get_schema
 
@@ -71,18 +73,24 @@ def list_cross_service_reads(resource_type: str) -> set[str]:
 def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
     """Return the actions that a revert role gets for these types without `extra_write_actions`.
 
-    These are the declared updates and removals, and the reads that services and Cloud Control handlers make
-    on the caller's behalf. Writes made on the caller's behalf, and `iam:PassRole`, are opt-in.
+    These are the declared updates and removals, `HANDLER_ACTIONS`, and the reads that services and Cloud
+    Control handlers make on the caller's behalf. Other indirect writes, and `iam:PassRole`, are opt-in.
+
+    Args:
+        resource_types: The configured types. Without any, the default types and the common handlers apply.
     """
+    declared = resource_types or list_default_types()
+    types = resource_types or {*declared, *HANDLER_ACTIONS}
     indirect = (
         action
-        for name in resource_types
+        for name in types
         for action in list_dependent_actions(name) | list_handler_update_actions(name)
     )
     return {
-        *list_write_actions(resource_types),
-        *list_removal_actions(resource_types),
+        *list_write_actions(declared),
+        *list_removal_actions(declared),
         *CLOUD_CONTROL_WRITES,
+        *(action for name in types for action in HANDLER_ACTIONS.get(name, ())),
         *filter(is_read_action, indirect),
     }
 
@@ -96,7 +104,7 @@ def _iter_passed_roles(value: Any, field: str) -> Iterator[str]:
     if isinstance(value, Mapping):
         for name, item in value.items():
             # Tags and environment variables can hold a role's ARN without passing the role.
-            if not {"Tags", "Variables"} & {*str(name).split(".")}:
+            if not str(name).lower().endswith(("tags", "variables")):
                 yield from _iter_passed_roles(item, str(name))
     elif isinstance(value, list | tuple):
         for item in value:

@@ -6,14 +6,20 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT, SOURCE_ADVICE, format_cli_command
+from driftwarden.core.advice import (
+    DEFAULT_DEPLOYMENT,
+    DRIFT_AWARE_CHANGE_SET,
+    SOURCE_ADVICE,
+    format_cli_command,
+)
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackRef, StateOrigin
+from driftwarden.core.model import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
 from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.schema import get_schema
 from driftwarden.secrets import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
@@ -161,6 +167,10 @@ def _iter_deletion_steps(stack: StackRef, resource_types: Sequence[str]) -> Iter
         yield NextStep(
             f"A deploy alone does not recreate a deleted resource. {recreate}. Its data does not come back"
         )
+    # Such a change set sees only the types that have a read handler.
+    is_visible = [bool((schema := get_schema(name)) and schema.read_actions) for name in resource_types]
+    if is_visible and all(is_visible) and stack.source is SourceKind.CLOUDFORMATION and not stack.lineage[1:]:
+        yield NextStep(DRIFT_AWARE_CHANGE_SET)
 
 
 def format_deletion_advice(stack: StackRef, resource_type: str) -> str:

@@ -27,7 +27,7 @@ def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPa
         gate.harness.s3.create_bucket(Bucket="control")
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
-    monkeypatch.setattr(revert_worker, "apply_update", lambda update: update.sent_operations.add("Set"))
+    monkeypatch.setattr(revert_worker, "apply_update", lambda update: update.requests.append(None))
     monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
 
     def run() -> list[dict[str, Any]]:
@@ -90,6 +90,18 @@ def test_outcome_says_when_no_scan_will_check_the_revert(gate: Any, scan: Any) -
     gate.calls.fail("PutObject", "AccessDenied", key="cdkd/_driftwarden/")
     assert approve_and_execute(gate) == UNCONFIRMED
     assert "could not be recorded" in gate.list_documents("results")[0]["reason"]
+
+
+@pytest.mark.parametrize(
+    ("edit", "ending"), [({}, "appliedNotConfirmed"), ({"seconds": 77}, "partiallyReverted")]
+)
+def test_stale_read_after_a_good_one_is_not_a_failure(gate: Any, edit: dict[str, int], ending: str) -> None:
+    gate.drift("Orders")
+    plan = gate.approved()
+    assert gate.execute(plan) == {"results": {"reverted": 1}}
+    gate.drift("Orders", **edit)
+    gate.verify(plan)
+    assert gate.notify(plan)["ending"] == ending
 
 
 def test_request_and_outcome_give_the_follow_up_once(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:

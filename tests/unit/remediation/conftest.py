@@ -14,6 +14,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.dry_run import DryRun, DryRunner
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
@@ -55,6 +56,12 @@ def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]
 
     monkeypatch.setattr(BaseClient, "_make_api_call", respond)
     return recorded, responses
+
+
+@pytest.fixture
+def skip_writers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Plan without a dry run, for fragments of resources from which no request can be built."""
+    monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())
 
 
 @pytest.fixture

@@ -11,10 +11,9 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.cloud_control import Patch
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings, plan_patch
+from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings
 from driftwarden.resources.spec.types import Prop
 from driftwarden.resources.spec.warnings import RevertWarning
 from tests.support.scanners import make_record
@@ -134,15 +133,6 @@ def test_change_that_may_need_a_replacement_is_a_warning(reverted: dict[str, Any
     live = {"LaunchType": "FARGATE"}
     warnings = list_warnings(make_record("ECS::Service", {}), build_desired(live, reverted), live)
     assert ("LaunchType: AWS may not be able to change it without a replacement" in warnings) is is_warned
-
-
-def test_dependent_that_cloud_control_cannot_send_blocks_its_cause(monkeypatch: pytest.MonkeyPatch) -> None:
-    refusal = Patch(refused={"DatapointsToAlarm": "it cannot be sent"})
-    monkeypatch.setattr("driftwarden.remediation.preconditions.build_patch", lambda *_, **__: refusal)
-    record = make_record("CloudWatch::Alarm", {}, provisioned_by="cc-api")
-    live = {"EvaluationPeriods": 5, "DatapointsToAlarm": 3}
-    patch = plan_patch(record, build_desired(live, {"EvaluationPeriods": 2}), live)
-    assert patch.refused == {"EvaluationPeriods": "it cannot be sent"}
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.remediation.cloud_control import Patch, build_patch
+from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import plan_patch
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.types import ResourceType
@@ -28,7 +28,9 @@ def make_patch(kind: str, live: Json, reverted: Json, template: Json, stored: Js
         logical_id="Subject", resource_type=f"AWS::{kind}", physical_id="id", properties=template
     )
     desired = {name: value for name, value in (live | reverted).items() if value is not ABSENT}
-    return build_patch(record, template=template, live=live, desired=desired, drifted=reverted, stored=stored)
+    return build_patch(
+        record, template=template, live=live, desired=desired, drifted=reverted, stored=stored or live
+    )
 
 
 def build_model(
@@ -284,7 +286,16 @@ def test_dependent_field_is_left_out_and_not_set_to_its_default() -> None:
     desired = DesiredProperties(
         values=live | {"HealthCheckProtocol": "TCP"}, drifted=frozenset({"HealthCheckProtocol"})
     )
-    patch = plan_patch(record, desired, live)
+    update = add_dependents(record.resource_type, desired, live)
+    patch = build_patch(
+        record,
+        template={},
+        live=live,
+        desired=update.desired.values,
+        drifted=update.desired.drifted,
+        omitted=update.omitted,
+        stored=live,
+    )
     assert apply_operations(live, patch.operations) == {"HealthCheckProtocol": "TCP"}
     assert patch.warnings == ()
 

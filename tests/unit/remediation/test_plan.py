@@ -223,6 +223,7 @@ def test_masked_path_alone_creates_no_step() -> None:
     assert "real" not in repr(planned)
 
 
+@pytest.mark.usefixtures("skip_writers")
 def test_no_revert_takes_an_iceberg_table_back_to_an_older_commit() -> None:
     def table(commit: str, **fields: str) -> dict[str, Any]:
         return {
@@ -365,4 +366,4 @@ def test_a_refused_reference_makes_the_resource_unresolvable() -> None:
 def test_malformed_value_refuses_the_resource() -> None:
     refusal = plan_subject("AWS::Logs::LogGroup", {"RetentionInDays": 7}, observed={"RetentionInDays": ["x"]})
     assert expect_refusal(refusal).kind is RefusalKind.REFUSED
-    assert "shape" in expect_refusal(refusal).reason
+    assert "validation failed" in expect_refusal(refusal).reason

@@ -120,7 +120,7 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
         "AWS::DynamoDB::Table",
         {"GlobalSecondaryIndexes": []},
         {"GlobalSecondaryIndexes": [{"IndexName": "by-day", "KeySchema": [], "Projection": {}}]},
-        "indexes not in the baseline are deleted; queries on them fail",
+        "a removed index is deleted; queries on it fail",
     ),
     "restore points": (
         "AWS::DynamoDB::Table",
@@ -132,7 +132,7 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
         "AWS::SecretsManager::Secret",
         {"ReplicaRegions": []},
         {"ReplicaRegions": [{"Region": "eu-west-2"}]},
-        "replicas that are not in the baseline are deleted, even if they are in use",
+        "a removed replica is deleted, even if it is in use",
     ),
     "backups": (
         "AWS::RDS::DBInstance",
@@ -192,7 +192,7 @@ def test_every_declared_data_loss_has_a_case() -> None:
 
 def test_a_retention_below_the_default_is_removed_because_nothing_is_lost() -> None:
     (item,) = list_removals("AWS::SQS::Queue", {"MessageRetentionPeriod": 60}, observed={}).values()
-    assert (item.cannot, item.how) == ("", "SetQueueAttributes with 345600 (the unset value)")
+    assert (item.cannot, item.how) == ("", "SetQueueAttributes")
 
 
 def test_service_tags_are_not_removable() -> None:

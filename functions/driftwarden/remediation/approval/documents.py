@@ -146,6 +146,8 @@ class VerifiedResource(ExtensibleModel):
     logical_id: str
     proof: VerificationStatus
     reason: str
+    stale_paths: list[str] = Field(default=[])
+    """The approved paths that differ, if all of them have their value from before the revert."""
 
 
 class Verification(_RunDocument):

@@ -22,7 +22,7 @@ from driftwarden.remediation.approval.selection import (
     select_paths,
 )
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
-from driftwarden.remediation.evidence import check_reverted
+from driftwarden.remediation.evidence import check_reverted, list_stale_items
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlanItem,
@@ -163,6 +163,15 @@ class RevertTask:
 def check_approved(plan: PlanContent, decision: Decision, scan: StackScanDetails) -> dict[str, Answer]:
     """Return by logical id whether a scan shows the planned values of all approved items."""
     return {task.logical_id: _check_dropped(task, None, scan) for task in _build_tasks(plan, decision)}
+
+
+def list_stale_paths(plan: PlanContent, decision: Decision, scan: StackScanDetails) -> dict[str, list[str]]:
+    """Return by logical id the paths of the approved items that `list_stale_items` selects."""
+    results = {result.record.logical_id: result for result in scan.results}
+    return {
+        task.logical_id: [item.path for item in list_stale_items(task.items, results.get(task.logical_id))]
+        for task in _build_tasks(plan, decision)
+    }
 
 
 def _check_dropped(task: RevertTask, remaining: RevertTask | None, scan: StackScanDetails) -> Answer:

@@ -1,4 +1,4 @@
-"""Mark the steps of a plan that the deployed revert role cannot perform.
+"""Check the requests of a dry run against the deployed revert role.
 
 The check uses the settings that the role's policy was generated from. It cannot see service control
 policies, permissions boundaries or resource policies.
@@ -7,39 +7,20 @@ policies, permissions boundaries or resource policies.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple
 
 from driftwarden.aws.denials import format_setting
-from driftwarden.core.model import Properties, ResourceState
 from driftwarden.remediation.approval.pass_role import list_service_principals
 from driftwarden.remediation.permissions import list_default_types
-from driftwarden.remediation.plan_models import (
-    PlanContent,
-    PlannedChange,
-    PlannedRemoval,
-    PlannedResource,
-    RefusalKind,
-    RefusedResource,
-    sort_by_severity,
-)
-from driftwarden.remediation.update import list_write_operations
+from driftwarden.remediation.required_access import Access, list_possible_access, list_required_access
+from driftwarden.remediation.update import UpdateContext
 from driftwarden.remediation.write_permissions import (
     PASS_ROLE,
-    find_passed_roles,
     is_read_action,
-    list_dependent_actions,
-    list_handler_update_actions,
     list_revert_role_actions,
-    uses_cloud_control,
 )
-from driftwarden.remediation.writes import get_written_properties
-from driftwarden.resources.registry import find_parent_type, select_writer
-from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import AnyWrite, ResourceType, Write
-from driftwarden.scan.stack import StackScanDetails
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -52,6 +33,7 @@ class RevertGrants:
         resource_digests: `digest_physical_id` of each resource in `state_file`.
         pass_roles: ARNs or names of the roles that may be passed.
         pass_roles_to: Service principals that roles may be passed to.
+        reads_all_types: Whether the role also has the default read policies, as in a member account.
     """
 
     extra_actions: tuple[str, ...] = ()
@@ -59,11 +41,12 @@ class RevertGrants:
     resource_digests: tuple[str, ...] = ()
     pass_roles: tuple[str, ...] = ()
     pass_roles_to: tuple[str, ...] = ()
+    reads_all_types: bool = False
 
     @cached_property
     def actions(self) -> frozenset[str]:
         """The allowed actions in lower case, because IAM ignores their case."""
-        granted = list_revert_role_actions(self.resource_types or list_default_types())
+        granted = list_revert_role_actions(self.resource_types)
         return frozenset(action.lower() for action in (*granted, *self.extra_actions))
 
     @cached_property
@@ -73,16 +56,8 @@ class RevertGrants:
 
     def find_missing(self, actions: set[str]) -> set[str]:
         """Return those of `actions` that are not allowed."""
-        return {action for action in actions if action.lower() not in self.actions}
-
-
-class _MissingGrant(NamedTuple):
-    fix: str
-    certain: bool
-
-    def __str__(self) -> str:
-        verb = "is not" if self.certain else "may not be"
-        return f"the revert role {verb} allowed to make this change; {self.fix} and redeploy Driftwarden"
+        missing = {action for action in actions if action.lower() not in self.actions}
+        return {action for action in missing if not (self.reads_all_types and is_read_action(action))}
 
 
 def digest_physical_id(physical_id: str) -> str:
@@ -90,123 +65,45 @@ def digest_physical_id(physical_id: str) -> str:
     return hashlib.sha256(physical_id.encode()).hexdigest()[:8]
 
 
-def check_permissions(plan: PlanContent, scan: StackScanDetails, grants: RevertGrants) -> PlanContent:
-    """Return the plan with a warning on each change that IAM may deny, naming the settings that allow it.
+def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[str], str]) -> str:
+    """Return why the role is certain to deny a dry run's requests, naming the settings that allow them.
 
-    A resource is refused if all its changes would certainly be denied.
+    If there is no such reason, return "" and add a warning to `update` for each denial that is possible.
     """
-    checks = {
-        result.record.logical_id: _ResourceCheck(result.record, result.live or {}, grants, scan)
-        for result in scan.results
-    }
-    steps = [checks[step.logical_id].check_step(step) for step in plan.resources]
-    refused = [*plan.refused, *(step for step in steps if isinstance(step, RefusedResource))]
-    removals = (
-        entry.model_copy(update={"items": tuple(map(checks[entry.logical_id].check_removal, entry.items))})
-        for entry in plan.removals
-    )
-    return plan.model_copy(
-        update={
-            "resources": tuple(step for step in steps if isinstance(step, PlannedResource)),
-            "refused": sort_by_severity(refused),
-            "removals": tuple(removals),
-        }
-    )
 
+    def describe(access: Access) -> str:
+        settings = _diff_settings(grants, access, redact, update.record.resource_type)
+        lines = [format_setting(name, sorted(values)) for name, values in settings if values]
+        return f"add {' and '.join(lines)} in watched-stacks.toml and redeploy Driftwarden" if lines else ""
 
-@dataclass(frozen=True, slots=True)
-class _ResourceCheck:
-    record: ResourceState
-    live: Properties
-    grants: RevertGrants
-    scan: StackScanDetails
-
-    def check_step(self, step: PlannedResource) -> PlannedResource | RefusedResource:
-        missing = {name: self._check_property(name, step.changes) for name in step.properties}
-        warnings = [f"{name}: {grant}" for name, grant in missing.items() if grant]
-        if not warnings or not all(grant and grant.certain for grant in missing.values()):
-            return step.model_copy(update={"warnings": (*warnings, *step.warnings)})
-        return RefusedResource(
-            logical_id=step.logical_id,
-            type=step.type,
-            physical_id=step.physical_id,
-            kind=RefusalKind.REFUSED,
-            reason="; ".join(dict.fromkeys(map(str, missing.values()))),
-            changes=step.changes,
-            left_alone=step.left_alone,
+    if fix := describe(list_required_access(update, grants.find_missing)):
+        return f"the revert role is not allowed to make this change; {fix}"
+    for name, access in list_possible_access(update).items():
+        if fix := describe(access):
+            update.warnings.append(
+                f"{name}: the revert role may not be allowed to set it; if it is denied, {fix}"
+            )
+    if (
+        grants.resource_digests
+        and digest_physical_id(update.record.physical_id) not in grants.resource_digests
+    ):
+        update.warnings.append(
+            "the revert role may not be allowed to make this change, because the resource is newer than "
+            "`state_file`: update that file and redeploy Driftwarden"
         )
-
-    def check_removal(self, item: PlannedRemoval) -> PlannedRemoval:
-        name = str(item.path_segments[0])
-        parent = find_parent_type(self.record.resource_type)
-        children = {collection.name: collection for collection in (parent.children if parent else ())}
-        if parent and name in children:
-            missing = self._describe(_list_actions(parent, children[name].writes), set(), certain=True)
-        else:
-            change = PlannedChange.model_validate({"path": item.path, "from": item.from_})
-            missing = self._check_property(name, [change])
-        if item.cannot or missing is None:
-            return item
-        return item.model_copy(update={"warnings": (str(missing), *item.warnings)})
-
-    def _check_property(self, name: str, changes: Sequence[PlannedChange]) -> _MissingGrant | None:
-        known = self.grants.resource_digests
-        if known and digest_physical_id(self.record.physical_id) not in known:
-            return _MissingGrant("the resource is newer than `state_file`: update that file", certain=False)
-        changes = [change for change in changes if change.path_segments[:1] == (name,)]
-        before = find_passed_roles({change.path: change.from_} for change in changes)
-        after = find_passed_roles({change.path: change.to} for change in changes)
-        required, possible, sent = self._list_needs(name, is_set=any(change.to for change in changes))
-        roles = after | (find_passed_roles({key: self.live.get(key)} for key in sent) - before)
-        certain = self._describe(required, after - before, certain=True) is not None
-        return self._describe(required | possible, roles, certain=certain)
-
-    def _list_needs(self, name: str, *, is_set: bool) -> tuple[set[str], set[str], set[str]]:
-        """Return the required actions, the possibly required ones, and the properties that are sent."""
-        type_name = self.record.resource_type
-        if uses_cloud_control(self.record, name):
-            actions = list_handler_update_actions(type_name) - {PASS_ROLE}
-            writes = {action for action in actions if not is_read_action(action)}
-            return writes if self.grants.find_missing(writes) == writes else set(), actions, {*self.live}
-        spec = select_writer(self.record, name)
-        calls = [
-            write
-            for path, prop in spec.properties.items()
-            if path.partition(".")[0] == name
-            for write in (*prop.writes, *filter(None, [prop.remove]))
-        ]
-        resent = {
-            path.partition(".")[0]
-            for write in calls
-            if isinstance(write, Write) and write.style in {"whole", "put"}
-            for path in get_written_properties(spec, write)
-        }
-        dependent = list_dependent_actions(type_name, [name]) if is_set else set()
-        return _list_actions(spec, calls), dependent, {name, *resent}
-
-    def _describe(self, actions: set[str], roles: set[str], *, certain: bool) -> _MissingGrant | None:
-        lines = [
-            format_setting(name, sorted(values)) for name, values in self._diff(actions, roles) if values
-        ]
-        fix = f"add {' and '.join(lines)} in watched-stacks.toml"
-        return _MissingGrant(self.scan.scanner.resolver.redactor.redact_text(fix), certain) if lines else None
-
-    def _diff(self, actions: set[str], roles: set[str]) -> Iterator[tuple[str, set[str]]]:
-        """Yield each deployment setting with the values to add to it."""
-        grants = self.grants
-        missing = grants.find_missing(actions | {PASS_ROLE} if roles else actions)
-        yield "extra_write_actions", missing
-        if grants.pass_roles or PASS_ROLE in missing:
-            allowed = {*grants.pass_roles}
-            yield "pass_roles", {role for role in roles if not {role, role.partition("/")[2]} & allowed}
-        principals = {*list_service_principals([self.record.resource_type])}
-        if roles and principals and principals.isdisjoint(grants.service_principals):
-            yield "pass_roles_to", principals
+    return ""
 
 
-def _list_actions(spec: ResourceType, writes: Sequence[AnyWrite]) -> set[str]:
-    return {
-        call.action or get_iam_action(call.service or spec.service, call.operation)
-        for write in writes
-        for call in list_write_operations(write)
-    }
+def _diff_settings(
+    grants: RevertGrants, access: Access, redact: Callable[[str], str], resource_type: str
+) -> Iterator[tuple[str, set[str]]]:
+    """Yield each deployment setting with the values to add to it."""
+    missing = grants.find_missing(access.actions | {PASS_ROLE} if access.roles else access.actions)
+    yield "extra_write_actions", missing
+    if grants.pass_roles or PASS_ROLE in missing:
+        # A role's name is unique in its account, whatever its path.
+        allowed = {role.rpartition("/")[2] for role in grants.pass_roles}
+        yield "pass_roles", {redact(role) for role in access.roles if role.rpartition("/")[2] not in allowed}
+    principals = {*list_service_principals([resource_type])}
+    if access.roles and principals and principals.isdisjoint(grants.service_principals):
+        yield "pass_roles_to", principals

@@ -289,12 +289,20 @@ def verify_resources(
 def reconcile_results(
     results: Sequence[ResourceResult], verification: Verification
 ) -> tuple[list[ResourceResult], Verification]:
-    """Settle the unconfirmed results that the rescan can, and drop the others' paths from its drift."""
+    """Settle the unconfirmed results that the rescan can, and drop the others' paths from its drift.
+
+    A result becomes unconfirmed if the executor read the restored values and the rescan the earlier ones. SQS
+    can return either for a minute (SetQueueAttributes reference).
+    """
+    stale = {entry.logical_id: entry.stale_paths for entry in verification.resources}
     in_sync = _list_in_sync(verification)
     drifted = {(entry.logical_id, entry.path) for entry in verification.still_drifted}
 
     def settle(result: ResourceResult) -> ResourceResult:
         name = result.logical_id
+        if result.status is RevertStatus.REVERTED and stale.get(name):
+            reason = "a second read returned the earlier value; the next scan shows which one stays"
+            return result.model_copy(update={"status": RevertStatus.UNCONFIRMED, "reason": reason})
         if result.status is not RevertStatus.UNCONFIRMED:
             return result
         if (name, "") in drifted:
@@ -305,10 +313,10 @@ def reconcile_results(
 
     settled = list(map(settle, results))
     pending = {
-        (result.logical_id, change.path)
+        (result.logical_id, path)
         for result in settled
         if result.status is RevertStatus.UNCONFIRMED
-        for change in result.remaining
+        for path in (*(change.path for change in result.remaining), *stale.get(result.logical_id, ()))
     }
     drift = [entry for entry in verification.still_drifted if (entry.logical_id, entry.path) not in pending]
     return settled, verification.model_copy(update={"still_drifted": drift})

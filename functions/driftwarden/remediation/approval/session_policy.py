@@ -29,6 +29,7 @@ from driftwarden.remediation.write_permissions import (
     list_handler_update_actions,
     uses_cloud_control,
 )
+from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 
 Grants: TypeAlias = dict[str, tuple[str, ...]]
 """Resource ARNs, or `*`, by IAM action."""
@@ -75,6 +76,7 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
     name, extra = record.resource_type, {*extra_actions}
     dependent = list_dependent_actions(name)
     indirect = {action for action in dependent if is_read_action(action)} | extra
+    indirect.update(HANDLER_ACTIONS.get(name, ()))
     if uses_cloud_control(record):
         indirect |= {*CLOUD_CONTROL_WRITES, *list_handler_update_actions(name)}
     else:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Properties, ResourceState, StackRef
-from driftwarden.remediation.approval.permission_check import RevertGrants, check_permissions
+from driftwarden.remediation.approval.permission_check import RevertGrants, check_access
 from driftwarden.remediation.approval.resource_arns import ArnScope
 from driftwarden.remediation.approval.session_policy import build_removal_policy, build_session_policy
+from driftwarden.remediation.dry_run import AccessCheck
 from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
@@ -42,6 +44,12 @@ class StackRevertSettings:
     grants: RevertGrants = field(default_factory=RevertGrants)
     """What that role is allowed to do."""
 
+    @property
+    def access_check(self) -> AccessCheck | None:
+        """The check of a dry run against that role, or None if there is no such role."""
+        grants = replace(self.grants, reads_all_types=bool(self.role_arn))
+        return partial(check_access, grants) if self.role_arn or self.writer_arn else None
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RevertibleStack:
@@ -55,10 +63,7 @@ class RevertibleStack:
 
     def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
         """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
-        scan = scan or self.scan()
-        plan = plan_stack(scan)
-        has_role = self.settings.role_arn or self.settings.writer_arn
-        return check_permissions(plan, scan, self.settings.grants) if has_role else plan
+        return plan_stack(scan or self.scan(), self.settings.access_check)
 
     def scan(self) -> StackScanDetails:
         """Scan the stack with the deployed scanner's settings.
@@ -93,6 +98,7 @@ class RevertibleStack:
             redactor=self.redactor,
             settings=self._build_scan_settings(store),
             timeouts=self.timeouts,
+            check_access=self.settings.access_check,
             get_write_clients=self._create_scoped_client_factory(clients.account_id),
             get_removal_clients=self._create_removal_clients,
         )

@@ -2,7 +2,6 @@
 
 AWS reads the resource, applies the patch, validates the result against the registry schema and passes all of
 it to the type's handler. A patch must therefore produce a complete and valid model, whatever it changes.
-The plan and the update both use `build_patch`.
 """
 
 from __future__ import annotations

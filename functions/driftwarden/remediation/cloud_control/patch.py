@@ -46,7 +46,7 @@ def build_patch(
     desired: Properties,
     drifted: Collection[str],
     omitted: Collection[str] = (),
-    stored: Properties | None = None,
+    stored: Properties,
 ) -> Patch:
     """Build the patch that reverts the drifted properties. Sends no request.
 
@@ -57,9 +57,8 @@ def build_patch(
         desired: All properties as they should be, in the form of `live`.
         drifted: Names of the top-level properties to revert.
         omitted: Dotted paths of the dependent fields that the model must not have.
-        stored: The result of `GetResource`. A plan has none and uses `live`.
+        stored: The result of `GetResource`.
     """
-    stored = live if stored is None else stored
     name = record.resource_type
     schema = get_schema(name) or TypeSchema(name=name, root=Shape())
     if not schema.updatable:

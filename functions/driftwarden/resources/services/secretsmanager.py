@@ -106,7 +106,7 @@ SECRET = ParentType(
             write=_REPLICAS,
             serialize=map_items(pick("Region", "KmsKeyId")),
             warn=RevertWarning(
-                "replicas that are not in the baseline are deleted, even if they are in use",
+                "a removed replica is deleted, even if it is in use",
                 _removes_replicas,
                 loses_data=True,
             ),

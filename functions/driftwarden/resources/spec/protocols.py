@@ -56,7 +56,10 @@ class ResourceRead(Protocol):
 
 
 class ResourceUpdate(Protocol):
-    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests."""
+    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests.
+
+    Planning runs the same functions as a dry run, in which `call` sends nothing and `poll` returns False.
+    """
 
     @property
     def id(self) -> str: ...
@@ -85,6 +88,10 @@ class ResourceUpdate(Protocol):
     @property
     def drifted(self) -> frozenset[str]:
         """The names of the drifted top-level properties."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """What the requests do besides reverting. A writer appends `Property: text` for the plan to show."""
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""

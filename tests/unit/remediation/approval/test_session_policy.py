@@ -12,6 +12,7 @@ from driftwarden.remediation.approval.resource_arns import ArnScope
 from driftwarden.remediation.approval.session_policy import build_grants, build_session_policy
 from driftwarden.remediation.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
 from driftwarden.remediation.write_permissions import is_read_action, uses_cloud_control
+from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import list_types
 
 SCOPE = ArnScope(partition="aws", region="eu-central-1", account="111122223333")
@@ -140,7 +141,7 @@ def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None
     assert len(build_session_policy(resource, SCOPE)) <= MAX_SESSION_POLICY_CHARS
     if not uses_cloud_control(resource):
         writes = {action for action in build_grants(resource, SCOPE) if not is_read_action(action)}
-        assert writes <= set(list_write_actions([spec.name]))
+        assert writes <= {*list_write_actions([spec.name]), *HANDLER_ACTIONS.get(spec.name, ())}
 
 
 def test_oversized_policy_is_rejected() -> None:

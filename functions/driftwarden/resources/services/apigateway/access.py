@@ -120,12 +120,9 @@ _API_READER = ResourceType(
         "SecurityPolicy": Prop(),
         "Tags": Prop(tag_list),
     },
-    update_handler=UpdateHandler(
-        not_resent=("Body", "BodyS3Location", "CloneFrom"),
-        reset_values={"ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint": False},
-        evidence=f"PutRestApi reference: an import overwrites the API; {LIVE_REVERT}",
-    ),
 )
+
+_API = build_patch_write("UpdateRestApi", {"restApiId": "{id}"})
 
 API = ParentType(
     name="AWS::ApiGateway::RestApi",
@@ -140,7 +137,22 @@ API = ParentType(
     expansions=(DEFINITION,),
     derived_from={"Description": DEFINITION.sources},
     properties={
-        "Policy": Prop(never_defaulted=True, evidence=RECORDED),
+        "Policy": Prop(
+            never_defaulted=True,
+            write=_API,
+            request_path="/policy",
+            serialize=lambda policy: policy and json_document.write(policy),
+            unset="",
+            evidence=RECORDED,
+        ),
     },
+    writes=(_API,),
+    update_handler=UpdateHandler(
+        not_resent=("Body", "BodyS3Location", "CloneFrom"),
+        reset_values={"ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint": False},
+        # The handler keeps a policy that is omitted (aws-cdk issue 21840).
+        service_properties=("Policy",),
+        evidence=f"PutRestApi reference: an import overwrites the API; {LIVE_REVERT}",
+    ),
     follow_up=require_deployment("ApiKeys", "Description", "Name", "Stages", "Tags"),
 )

@@ -197,7 +197,7 @@ _GROUP = Write(
     "UpdateAutoScalingGroup", _ID_PARAMS, check=_check_not_scaled, finalize_request=drop_conflicting_fields
 )
 _DETACH_WARNING = RevertWarning(
-    "instances are detached from target groups and load balancers not in the baseline",
+    "instances are detached from a removed target group or load balancer",
     removes_elements,
     safeguard=CARRIES_TRAFFIC,
 )

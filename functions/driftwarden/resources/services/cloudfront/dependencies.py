@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import Properties
+from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.resources.spec.dependencies import (
     Dependency,
     excluded_by,
+    follows,
     is_set,
     mutually_exclusive,
     only_with,
@@ -91,6 +92,25 @@ DISTRIBUTION_DEPENDENCIES: Final = (
         when=lambda properties: any(is_set(properties, path) for path in _CUSTOM),
         reason="the distribution gets its own certificate",
         value=False,
+        evidence="ViewerCertificate reference",
+    ),
+    *(
+        Dependency(
+            tuple(_CERTIFICATE + name for name in names),
+            on=_CUSTOM,
+            when=lambda properties: not any(is_set(properties, path) for path in _CUSTOM),
+            reason="the distribution gets the default certificate",
+            value=value,
+            evidence="ViewerCertificate reference",
+        )
+        for value, names in (
+            (True, ("CloudFrontDefaultCertificate",)),
+            (UNKNOWN, ("MinimumProtocolVersion", "SslSupportMethod")),
+        )
+    ),
+    follows(
+        *_CUSTOM,
+        paths=tuple(_CERTIFICATE + name for name in LEGACY_CERTIFICATE_FIELDS),
         evidence="ViewerCertificate reference",
     ),
     only_with(

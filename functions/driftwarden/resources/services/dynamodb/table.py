@@ -236,7 +236,7 @@ TABLE = ParentType(
             kind=KeyedList(("IndexName",)),
             write=_INDEX,
             warn=RevertWarning(
-                "indexes not in the baseline are deleted; queries on them fail",
+                "a removed index is deleted; queries on it fail",
                 capacity.deletes_index,
                 loses_data=True,
             ),

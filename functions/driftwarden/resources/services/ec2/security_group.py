@@ -255,7 +255,7 @@ SECURITY_GROUP = ResourceType(
         "SecurityGroupEgress": Prop(
             read=_read_egress,
             write=_RULES,
-            warn=RevertWarning("all rules not in the baseline are revoked", _revokes),
+            warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
             owned_by=_build_sibling_rule_finder("Egress"),
             detachable=True,
             element_key=format_rule_key,
@@ -269,7 +269,7 @@ SECURITY_GROUP = ResourceType(
             read=_read_ingress,
             never_defaulted=True,
             write=_RULES,
-            warn=RevertWarning("all rules not in the baseline are revoked", _revokes),
+            warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
             owned_by=_build_sibling_rule_finder("Ingress"),
             detachable=True,
             element_key=format_rule_key,

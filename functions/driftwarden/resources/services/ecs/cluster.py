@@ -26,6 +26,7 @@ from driftwarden.resources.spec.siblings import (
 from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, Write
+from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 
 _CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
@@ -69,7 +70,7 @@ CLUSTER = ParentType(
         "CapacityProviders": Prop(
             empty=[],
             write=_CLUSTER_CAPACITY_PROVIDERS,
-            warn="capacity providers not in the baseline are removed from the cluster",
+            warn=RevertWarning("a removed capacity provider can no longer run tasks", removes_elements),
             owned_by=_build_association_finder("CapacityProviders"),
         ),
         "ClusterName": Prop(),

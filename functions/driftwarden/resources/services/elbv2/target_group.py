@@ -215,7 +215,7 @@ TARGET_GROUP = ResourceType(
             read=_read_targets,
             write=_TARGETS,
             warn=RevertWarning(
-                "targets that are not in the baseline are taken out of service",
+                "a removed target is taken out of service",
                 removes_elements,
                 safeguard=CARRIES_TRAFFIC,
             ),

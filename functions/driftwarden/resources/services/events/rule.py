@@ -112,9 +112,31 @@ def _validate_rule(update: ResourceUpdate) -> None:
         raise UpdateFailed("a rule needs an event pattern or a schedule")
 
 
+def _needs_only_toggle(update: ResourceUpdate) -> bool:
+    """Match a rule with a role that was only enabled or disabled. PutRule would need `iam:PassRole`."""
+    states = {update.live.get("State"), update.desired.get("State")}
+    is_only_change = update.drifted - {"Tags", "Targets"} == {"State"}
+    return is_only_change and states == {"ENABLED", "DISABLED"} and not update.is_unset("RoleArn")
+
+
+_RULE_ID = {"Name": _get_rule_name, "EventBusName": _get_bus_name}
 _RULE = Write(
-    "PutRule", {"Name": _get_rule_name, "EventBusName": _get_bus_name}, style="whole", check=_validate_rule
+    "PutRule",
+    _RULE_ID,
+    style="whole",
+    when=lambda update: not _needs_only_toggle(update),
+    check=_validate_rule,
 )
+
+
+def _build_toggle(operation: str, state: str) -> Write:
+    def applies(update: ResourceUpdate) -> bool:
+        return _needs_only_toggle(update) and update.desired["State"] == state
+
+    return Write(operation, _RULE_ID, style="bare", when=applies, check=_check_not_service_managed)
+
+
+_TOGGLES = (_build_toggle("EnableRule", "ENABLED"), _build_toggle("DisableRule", "DISABLED"))
 _TARGETS = ListWrite(
     "PutTargets",
     "RemoveTargets",
@@ -186,7 +208,7 @@ RULE = ResourceType(
         "ScheduleExpression": Prop(write=_RULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "State": Prop(
             default="ENABLED",
-            write=_RULE,
+            write=(_RULE, *_TOGGLES),
             unset=ABSENT,
             warn=RevertWarning(
                 "a rule that was paused fires again", lambda desired, _: desired != "DISABLED"
@@ -201,7 +223,7 @@ RULE = ResourceType(
             write=_TARGETS,
             serialize=map_items(_target),
             warn=RevertWarning(
-                "targets that are not in the baseline stop receiving events",
+                "a removed target stops receiving events",
                 _loses_targets,
                 safeguard=CARRIES_TRAFFIC,
             ),
@@ -216,7 +238,7 @@ RULE = ResourceType(
         "Targets.*.InputPath": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Targets.*.InputTransformer": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },
-    writes=(_RULE, _TARGETS, _RULE_TAGS),
+    writes=(_RULE, *_TOGGLES, _TARGETS, _RULE_TAGS),
 )
 
 

@@ -148,6 +148,7 @@ def _set_document(update: ResourceUpdate) -> None:
     if len(versions) >= _MAX_VERSIONS:
         inactive = [version for version in versions if not version["IsDefaultVersion"]]
         oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
+        update.warnings.append(f"PolicyDocument: version {oldest['VersionId']} is deleted to make room")
         update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
     document = json_document.write(update.desired["PolicyDocument"])
     update.call(

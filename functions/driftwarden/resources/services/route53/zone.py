@@ -152,7 +152,7 @@ HOSTED_ZONE = ParentType(
             read=_read_vpcs,
             write=_VPCS,
             warn=RevertWarning(
-                "VPCs that are not in the baseline can no longer resolve the zone",
+                "a removed VPC can no longer resolve the zone",
                 removes_elements,
             ),
             refuse=RevertWarning("a private zone requires at least one VPC", becomes_empty),

@@ -219,7 +219,7 @@ BUCKET = ParentType(
             response_path="notifications",
             write=writes.NOTIFICATIONS,
             warn=RevertWarning(
-                "notifications that are not in the baseline are removed",
+                "a removed notification is no longer sent",
                 writes.removes_notifications,
                 safeguard=CARRIES_TRAFFIC,
             ),
