@@ -112,6 +112,7 @@ class ScannerEnvironment(FunctionEnvironment):
     excluded_nested_stacks: Json[list[str]] = Field(alias="EXCLUDED_NESTED_STACKS", default=[])
     attribution: bool = Field(alias="ATTRIBUTION", default=False)
     changes_queue: str | None = Field(alias="CHANGES_QUEUE", default=None)
+    scan_interval_minutes: int = Field(alias="SCAN_INTERVAL_MINUTES", default=0, ge=0)
     security_hub: bool = Field(alias="SECURITY_HUB", default=False)
     event_bus: str | None = Field(alias="EVENT_BUS", default=None)
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)

@@ -22,7 +22,7 @@ from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.change_events.queue import postpone_scan
+from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan
 from driftwarden.scan.live_values import LiveValueReader
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.function import (
@@ -252,8 +252,12 @@ class ScanRunner:
         return document.model_copy(update={"destroyed": True}) if scanned.is_destroyed else document
 
     def _set_inputs(self, event: ScanEvent, scanned: pipeline.CompletedScan) -> None:
+        minutes = self._environment.scan_interval_minutes
+        if self._environment.changes_queue and event.postponed < MAX_POSTPONEMENTS:
+            minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
         if self._attributor:
             self._inputs = ScanInputs(
+                next_scan_within=timedelta(minutes=minutes),
                 records=self._attributor.state.records,
                 other_stacks=self._attributor.state.other_stacks,
                 rules=scanned.rules,

@@ -51,6 +51,7 @@ from infra.iam.scanner import (
     get_state_arns,
     get_state_bucket_name,
 )
+from infra.scanner.schedule import compute_scan_interval
 from infra.shared.context import (
     LOG_RETENTION_BY_DAYS,
     METRICS_NAMESPACE,
@@ -158,6 +159,7 @@ class ScannerFunction(Construct):
             | {
                 "DEPLOYMENT": shared.defaults.deployment,
                 "SCAN_TARGET": self.watched.name,
+                "SCAN_INTERVAL_MINUTES": str(compute_scan_interval(self.watched, defaults)),
                 "SOURCE": self.watched.source.value,
                 "HAS_GATE": json.dumps(self.watched.revert),
                 "REPORTS_BUCKET": shared.reports.bucket_name,

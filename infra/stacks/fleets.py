@@ -126,6 +126,8 @@ class FleetInfrastructure(Construct):
         self._scanner = self._create_function(
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
+        interval = max((compute_scan_interval(fleet, config.defaults) for fleet in config.fleets), default=0)
+        self._scanner.function.add_environment("SCAN_INTERVAL_MINUTES", str(interval))
         self._coordinator = self._create_function(
             "Coordinator",
             "coordinate_fleet",

@@ -130,6 +130,7 @@ def test_only_event_watched_scanner_writes_index_and_requeues(example: Synthesiz
     for stack, queue in (("Shop", "Driftwarden-changes"), ("Billing", None)):
         variables = find_by_prefix(functions, f"Scan{stack}")["Environment"]["Variables"]
         assert variables.get("CHANGES_QUEUE") == queue
+        assert int(variables["SCAN_INTERVAL_MINUTES"]) > 0
     assert (
         find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")["QueueName"]
         == "Driftwarden-changes"

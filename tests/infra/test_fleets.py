@@ -196,6 +196,7 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
         for name, item in fleets.find_resources("AWS::Lambda::Function").items()
         if name.startswith("Scanner")
     ]
+    assert int(scanner["SCAN_INTERVAL_MINUTES"]) > 0
     assert get_owner_topic_name(scanner["OWNER_TOPICS"], "team-shop") == topic_by_endpoint["shop@example.com"]
     publish_statements = [
         statement

@@ -219,3 +219,13 @@ def test_other_values_stay_readable_and_masked_ones_keep_their_severity(shop: Sh
     shop.harness.live["Role"] = trust("StringNotEquals", OLD)
     report = json.loads(shop.harness.run_cli("drift", STACK, *SOURCE, "--format", "jsonl").splitlines()[0])
     assert "critical" in str(report) or "high" in str(report)
+
+
+@pytest.mark.parametrize("secret", ["x7Kq2z", "swordfish"])
+def test_short_secret_is_masked_where_it_is_a_whole_value(shop: Shop, secret: str) -> None:
+    shop.edit("Worker", UPSTREAM=secret, MODE="a")
+    shop.scan()
+    shop.edit("Worker", UPSTREAM=NEW, MODE="a")
+    shop.edit("Other", MODE=secret)
+    outputs = shop.report() | shop.harness.read_new_objects()
+    assert [name for name, text in outputs.items() if secret in text] == []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -14,8 +14,9 @@ from driftwarden.compare.explain import Decision, record_decision, record_decisi
 from driftwarden.compare.ownership import apply_ownership
 from driftwarden.compare.undeclared import find_undeclared
 from driftwarden.compare.values import is_empty
+from driftwarden.core.answer import NO, YES
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, ForeignResource, OtherStacks, ResourceState
 
 
 def compare(
@@ -45,7 +46,39 @@ def compare(
         return result
     differ = ResourceDiffer.from_record(record, baseline, context)
     own = apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
-    return own if own == result else replace(own, within_stack=result)
+    own = own if own == result else replace(own, within_stack=result)
+    rules = differ.root.rules
+    return _mark_awaited(differ, live, result, own) if rules.controlled_by or rules.autoscaled_by else own
+
+
+class _FinishedDeployments(OtherStacks):
+    """The other stacks as they will be once their deployments end. `answer` names one that was consulted."""
+
+    def __init__(self, stacks: OtherStacks) -> None:
+        self._stacks, self.answer = stacks, NO
+
+    def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
+        for other in self._stacks.find_by_type(*type_names):
+            if is_awaited := other.is_deployed.awaits_deployment:
+                self.answer = other.is_deployed
+            yield replace(other, is_deployed=YES) if is_awaited else other
+
+
+def _mark_awaited(
+    differ: ResourceDiffer, live: Mapping[str, Any], result: ComparisonResult, own: ComparisonResult
+) -> ComparisonResult:
+    """Return `own` with an unknown owner for each change that a controller being deployed would explain."""
+    stacks = _FinishedDeployments(differ.context.other_stacks)
+    context = replace(differ.context, other_stacks=stacks)
+    record, baseline = apply_controllers(differ.record, differ.baseline, live, context)
+    later = _compare_within_stack(record, baseline, live, context)
+    explained = {item.path for item in (*result.changes, *result.undeclared)}
+    explained -= {item.path for item in (*later.changes, *later.undeclared)}
+    changes, undeclared = (
+        tuple(replace(item, is_foreign=stacks.answer) if item.path in explained else item for item in group)
+        for group in (own.changes, own.undeclared)
+    )
+    return replace(own, changes=changes, undeclared=undeclared)
 
 
 def _compare_within_stack(

@@ -17,6 +17,7 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.schema import SchemaPath
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import ChainedLookup
 
 
 def apply_controllers(
@@ -41,7 +42,7 @@ def apply_controllers(
             record=record,
             account_id=context.account_id,
             stack=context,
-            other_stacks=context.other_stacks,
+            other_stacks=ChainedLookup(context.other_stacks),
             live=live,
             declared=record.properties,
             expected=template if uncaptured else baseline,

@@ -13,7 +13,7 @@ CLEAN: Final = 0
 DRIFTED: Final = 1
 """A resource drifted or was deleted. A crash exits with the same code."""
 INCOMPLETE: Final = 2
-"""No drift was found, but there is a gap that the user can clear."""
+"""No drift was found, but there is a gap that the user can clear, or a deployment has not succeeded."""
 
 
 def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | None = None) -> int:
@@ -31,7 +31,7 @@ def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | N
         policy = replace(report.policy, fail_on=fail_on or report.policy.fail_on)
         if any(counts_as_drift(finding, policy) for finding in report.findings):
             return DRIFTED
-        incomplete = incomplete or any(map(is_incomplete, report.resources))
+        incomplete = incomplete or report.is_unsettled or any(map(is_incomplete, report.resources))
     return INCOMPLETE if incomplete else CLEAN
 
 

@@ -206,6 +206,7 @@ class StackReport:
     Attributes:
         findings: Every difference, including suppressed ones and those that do not count as drift.
         during_deployment: Evidence that a deployment overlapped the scan, or "".
+        is_unsettled: The stack's last deployment has not succeeded, so its template proves nothing.
         snapshot_reset: The previous snapshot could not be used.
         snapshot_id: Id of the snapshot that was compared. It changes only if the snapshot is lost.
         corrupt_objects: A message for each corrupt bookkeeping object that the scan worked around.
@@ -219,6 +220,7 @@ class StackReport:
     origin: StateOrigin | None = None
     warnings: tuple[str, ...] = ()
     during_deployment: str = ""
+    is_unsettled: bool = False
     snapshot_reset: bool = False
     snapshot_id: str = ""
     corrupt_objects: tuple[str, ...] = ()

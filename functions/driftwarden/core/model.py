@@ -167,6 +167,7 @@ class ForeignResource(ResourceState):
     """A resource that another stack declares. Credentials are masked and `observed` is None."""
 
     stack: StackRef
+    stack_revision: str = ""
 
 
 class OtherStacks:

@@ -174,8 +174,8 @@ class ReportPublisher:
         after, changes = scan.after, scan.changes
         document = _add_history(document, after).add_notices(changes.notices)
         # Skip the HTML report when no notification will link to it.
-        is_linked = document.findings or after.open_findings or changes.is_alert_due or dispatcher
-        page = FORMATS["html"]([document]) if is_linked and not document.error else None
+        is_linked = document.exit_status or document.findings or after.open_findings or changes.is_alert_due
+        page = FORMATS["html"]([document]) if (is_linked or dispatcher) and not document.error else None
         location = self._try(lambda: self._bucket.store(document, page), problems)
         # A digest is built from saved histories, so it cannot stand in for this alert otherwise.
         is_due = changes.is_alert_due and (not mute or (mute == "digest" and scan.saved is None))

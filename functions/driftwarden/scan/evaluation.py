@@ -88,7 +88,7 @@ class StackEvaluator:
     def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Yield the warnings about rules and ownership for evaluated results."""
         yield from self._rules.warnings
-        yield from self._name_buckets([finding for result in results for finding in result.findings])
+        yield from self._name_buckets(results)
         found = [
             (r.record.logical_id, item) for r in results for item in r.differences if not item.suppression
         ]
@@ -102,9 +102,12 @@ class StackEvaluator:
         stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
         return replace(finding, id=compute_finding_id(stack, finding.logical_id, format_path(finding.path)))
 
-    def _name_buckets(self, findings: Sequence[Finding]) -> Iterator[str]:
+    def _name_buckets(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Any stack can have a deployment's name and outputs, so the reader must see whose files applied."""
+        findings = [finding for result in results for finding in result.findings]
         kinds = {finding.suppression.kind for finding in findings if finding.suppression}
+        if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
+            kinds.add(SuppressionKind.RULE)
         is_rerated = any(finding.severity.built_in_level or self._trusted for finding in findings)
         if self._rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
             yield f"findings are ignored or rated by the rules in {self._rules_source}"

@@ -14,6 +14,7 @@ from typing import Any, Final
 from driftwarden.core.errors import StateError
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.model import ResourceState, StackRef, StackState
+from driftwarden.core.property_paths import iter_fields, iter_nodes
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.jobs import scan_resources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
@@ -102,8 +103,5 @@ def _has_free_text(results: Sequence[ResourceScanResult]) -> bool:
 
 
 def _has_long_text(value: Any) -> bool:
-    if isinstance(value, Mapping):
-        return any(map(_has_long_text, value.items()))
-    if isinstance(value, list | tuple):
-        return any(map(_has_long_text, value))
-    return isinstance(value, str | int | float) and len(str(value)) >= MIN_SECRET_LENGTH
+    nodes = (*iter_nodes(value), *(key for key, _ in iter_fields(value)))
+    return any(isinstance(node, str | int | float) and len(str(node)) >= MIN_SECRET_LENGTH for node in nodes)

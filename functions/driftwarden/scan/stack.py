@@ -163,8 +163,7 @@ def scan_single_resource(
         redactor: Collects the secrets that the scan resolves.
     """
     settings = replace(settings, only=ResourceSelector(paths={record.logical_id: ()}), records_decisions=True)
-    (details,) = scan_with_details([state], clients, settings=settings, redactor=redactor)
-    return replace(details, report=replace(details.report, warnings=()))
+    return scan_with_details([state], clients, settings=settings, redactor=redactor)[0]
 
 
 def _finish_scan(
@@ -283,6 +282,7 @@ def _evaluate_stack(
         resources=tuple(redactor.redact_resource(result.resource) for result in ordered),
         policy=settings.policy,
         origin=state.origin,
+        is_unsettled=not state.is_stable,
         warnings=tuple(map(redactor.redact_text, warnings)),
     )
     return StackScanDetails(scanner=scanner, settings=settings, results=results, report=report)

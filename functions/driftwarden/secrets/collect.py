@@ -86,9 +86,11 @@ def register_live_secrets(
     for value in (*credentials, *values):
         baseline.redactor.add(value)
     if record.no_echo_patterns:
-        for value in filter(_is_redactable, _iter_no_echo_values(live, record, baseline.mask)):
-            baseline.redactor.add_no_echo(value)
-            values.append(value)
+        declared = set(iter_strings(record.properties))
+        for value in _iter_no_echo_values(live, record, baseline.mask):
+            if _is_redactable(value) or (len(value) < MIN_SECRET_LENGTH and value not in declared):
+                baseline.redactor.add_no_echo(value)
+                values.append(value)
     return tuple(values)
 
 

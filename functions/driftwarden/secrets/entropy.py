@@ -18,6 +18,9 @@ from typing import Final
 MIN_SECRET_LENGTH: Final = 8
 """Minimum number of characters for redaction by value."""
 
+MIN_NO_ECHO_LENGTH: Final = 4
+"""Minimum number of characters for masking a whole value that equals a NoEcho value."""
+
 _MIN_ENTROPY_BITS: Final = 25.0
 _SAMPLE_LENGTH: Final = 128
 """Number of leading characters used to estimate entropy."""
@@ -48,6 +51,12 @@ def is_distinctive(text: str, *, is_no_echo: bool = False) -> bool:
         and len(set(text[:_SAMPLE_LENGTH])) >= _MIN_DISTINCT_CHARS
         and not _IDENTIFIER.fullmatch(text)
     )
+
+
+def is_maskable(text: str) -> bool:
+    """Return whether a NoEcho value that is not distinctive is masked where it is a whole value."""
+    is_plain = text.lower() in ("true", "false") or _IDENTIFIER.fullmatch(text)
+    return len(text) >= MIN_NO_ECHO_LENGTH and not is_plain
 
 
 def estimate_entropy(text: str) -> float:

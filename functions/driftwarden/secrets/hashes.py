@@ -35,10 +35,10 @@ class HashMatcher:
             self._pending[entry.split(":")[1]].add(entry)
 
     def find_new(self, text: str) -> Iterator[str]:
-        """Yield the secrets in a text that no earlier call has yielded."""
+        """Yield the secrets in a text that no earlier call has yielded. A short one matches only whole."""
         if not any(self._pending.values()):
             return
-        for start in range(len(text) - MIN_SECRET_LENGTH + 1):
+        for start in range(max(len(text) - MIN_SECRET_LENGTH, 0) + 1):
             if entries := self._pending.get(_hash_prefix(self._key, text, start)):
                 for length in set(map(get_secret_length, entries)):
                     if (entry := hash_secret(self._key, secret := text[start : start + length])) in entries:

@@ -23,7 +23,7 @@ from driftwarden.core.model import Path, SecretText, Severity
 from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
 from driftwarden.secrets.encodings import generate_variants
-from driftwarden.secrets.entropy import MIN_SECRET_LENGTH, is_distinctive
+from driftwarden.secrets.entropy import MIN_NO_ECHO_LENGTH, MIN_SECRET_LENGTH, is_distinctive, is_maskable
 from driftwarden.secrets.escapes import iter_unescaped
 from driftwarden.secrets.hashes import HashMatcher
 from driftwarden.secrets.matcher import MultiStringMatcher, Span, merge_spans, replace_spans
@@ -68,8 +68,10 @@ class Redactor:
     def add_no_echo(self, value: str) -> None:
         """Register the live value of a CloudFormation NoEcho parameter, even if it has low entropy."""
         self.add(value)
-        if is_distinctive(value, is_no_echo=True) and not is_distinctive(value):
-            with self._lock:
+        with self._lock:
+            if is_maskable(value):
+                self._whole_values.add(value)
+            if is_distinctive(value, is_no_echo=True) and not is_distinctive(value):
                 self._add_variants(value)
 
     def add_hashes(self, hashes: HashMatcher) -> None:
@@ -82,7 +84,7 @@ class Redactor:
                 self._add_hashed_secrets(value)
 
     def _add_hashed_secrets(self, text: str) -> None:
-        if not self._hashes or len(text) < MIN_SECRET_LENGTH:
+        if not self._hashes or len(text) < MIN_NO_ECHO_LENGTH:
             return
         with self._lock:
             if hash(text) in self._searched:
@@ -112,6 +114,7 @@ class Redactor:
             self.sources: set[object] = set()
             self._added: set[tuple[str, str]] = set()
             self._known_values: set[str] = set()
+            self._whole_values: set[str] = set()
             self._matcher = MultiStringMatcher()
             self._hashes: list[HashMatcher] = []
             self._searched: set[int] = set()
@@ -148,7 +151,8 @@ class Redactor:
         if isinstance(value, SecretText):
             return MASK
         if isinstance(value, str):
-            return self.redact_text(value)
+            text = self.redact_text(value)  # This also finds the hashed secrets.
+            return MASK if value in self._whole_values else text
         if isinstance(value, Mapping):
             return self._redact_map(value)
         if isinstance(value, list | tuple):

@@ -96,8 +96,18 @@ def test_empty_stack_alerts_once_and_ends_no_finding(
     assert [notice["kind"] for notice in alert["notices"]] == ["coverageLost"]
     assert (alert["closed"], [entry["type"] for entry in alert["unverified"]]) == ([], [TYPES["Role"]])
     assert not stack.scan()
+    assert stack.response["exitStatus"] == (2 if create is WatchedCloudFormationStack else 0)
 
 
 def test_empty_resource_list_fails_the_scan(stack: EditedStack) -> None:
     stack.api.stacks["Shop"].rows.clear()
     assert [alert["kind"] for alert in stack.scan()] == ["failed"]
+
+
+def test_edit_that_a_running_deployment_declares_is_not_clean(stack: EditedStack) -> None:
+    stack.live["Queue"] = 77
+    assert stack.scan()
+    stack.declare("Queue", VisibilityTimeout=77)
+    stack.api.stacks["Shop"].set_status("UPDATE_IN_PROGRESS")
+    assert not stack.scan()
+    assert stack.response["exitStatus"] == 2

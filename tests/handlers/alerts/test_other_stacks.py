@@ -53,6 +53,23 @@ def test_new_finding_is_held_until_the_deployment_ends_or_for_an_hour(
     assert [(alert["kind"], alert["severity"]) for alert in stack.scan()] == [("drift", "critical")]
 
 
+@pytest.mark.parametrize(
+    ("interval", "has_queue", "hours"), [(114, False, 0), (30, False, 0.5), (1440, True, 55 / 60)]
+)
+def test_finding_is_held_only_if_the_next_scan_is_within_the_hour(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, interval: int, has_queue: bool, hours: float
+) -> None:
+    monkeypatch.setenv("SCAN_INTERVAL_MINUTES", str(interval))
+    monkeypatch.setenv("CHANGES_QUEUE", "changes" if has_queue else "")
+    monkeypatch.setattr("scan_stack.run.postpone_scan", lambda *_: None)
+    lock_neighbour(stack)
+    stack.live["Extra"] = 2
+    if hours:
+        assert not stack.scan()
+        stack.wait(hours)
+    assert [alert["severity"] for alert in stack.scan()] == ["critical"]
+
+
 def test_deployment_holds_no_alert_that_it_cannot_explain(stack: WatchedStack) -> None:
     stack.deploy_neighbour(1, *RUNNING)
     stack.live["Admin"] = 1

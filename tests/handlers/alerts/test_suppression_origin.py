@@ -23,7 +23,8 @@ def run(stack: WatchedCloudFormationStack, *options: str) -> str:
 
 
 @pytest.mark.parametrize(
-    "options", [(), ("--json",), ("--revert", "-y"), *(("--format", name) for name in FORMATS)]
+    "options",
+    [(), ("--json",), ("--revert", "-y"), *(("--format", name) for name in FORMATS)],
 )
 def test_every_output_names_the_ignore_file(
     stack: WatchedCloudFormationStack, options: tuple[str, ...]
@@ -42,5 +43,19 @@ def test_rules_are_named_only_if_they_have_an_effect(stack: WatchedCloudFormatio
 def test_accepted_values_are_named_in_the_stored_report(stack: WatchedCloudFormationStack) -> None:
     stack.accept("Ssh")
     assert "accepted values in s3://control/" in run(stack)
+    assert "accepted values in s3://control/" in run(stack, "--why", "Group")
     stack.scan()
     assert b"accepted values in s3://control/" in stack.objects[stack.response["report"]]
+
+
+def test_alert_names_the_ignore_file(stack: WatchedCloudFormationStack) -> None:
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    stack.scan()
+    (message,) = stack.messages
+    assert "s3://control/ignore.toml" in message["sqs"] and "s3://control/ignore.toml" in message["default"]
+
+
+def test_rule_that_acknowledges_a_gap_is_named(stack: WatchedCloudFormationStack) -> None:
+    stack.objects[stack.ignore_file] = b'[[ignore]]\nlogical_id = "Queue"\npath = "*"\nreason = "denied"\n'
+    stack.scan(fault="GetQueueAttributes")
+    assert b"by the rules in s3://control/ignore.toml" in stack.objects[stack.response["report"]]

@@ -571,7 +571,7 @@ def test_hidden_part_of_a_declaration_does_not_explain_an_edit(
     FakeCloudFormation(monkeypatch).deploy_state("Team", {"Policy": policy})
     result = run("drift", "Shop", "--strict")
     assert result.status == 1 and "contains a secret or an unknown value" in result.out
-    assert "stack Team may declare it" in result.out
+    assert "stack Team (us-east-1) may declare it" in result.out
 
 
 def test_rule_with_an_unknown_peer_does_not_explain_a_rule(

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
 
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.core.answer import NO, YES, Answer
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, StackRef
 from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
 
 GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format
@@ -498,3 +502,46 @@ def test_crawler_explains_only_its_own_tables(crawler: Any, *, is_reported: bool
     )
     reported, _ = Deployed("Glue::Table", template, {"Glue::Crawler": crawler}).scan(template, live)
     assert bool(reported) == is_reported
+
+
+DEPLOYING = Answer.unknown("it is being deployed", awaits_deployment=True)
+
+
+@pytest.mark.parametrize("name", ["MaxSize", "DesiredCapacity"])
+@pytest.mark.parametrize(
+    ("is_deployed", "size", "owners"),
+    [
+        (YES, 9, []),
+        (DEPLOYING, 9, [DEPLOYING]),
+        (DEPLOYING, 50, [NO]),
+        (Answer.unknown("it failed"), 9, [NO]),
+    ],
+)
+def test_controller_of_another_stack_explains_a_value_only_once_it_is_deployed(
+    name: str, is_deployed: Answer, size: int, owners: list[Answer]
+) -> None:
+    action = ForeignResource(
+        stack=StackRef("Team", REGION),
+        logical_id="Night",
+        resource_type="AWS::AutoScaling::ScheduledAction",
+        physical_id="night",
+        properties={"AutoScalingGroupName": "app", name: 9},
+        is_deployed=is_deployed,
+    )
+
+    class Team(OtherStacks):
+        def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
+            return iter([action] if action.resource_type in type_names else [])
+
+    group = ResourceState(
+        logical_id="App",
+        resource_type="AWS::AutoScaling::AutoScalingGroup",
+        physical_id="app",
+        properties={name: 2},
+    )
+    context = ComparisonContext(
+        region=REGION, account_id=ACCOUNT, siblings={"App": group}, other_stacks=Team()
+    )
+    assert [
+        item.is_foreign for item in compare(group, group.properties, {name: size}, context).changes
+    ] == owners

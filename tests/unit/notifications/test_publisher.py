@@ -158,10 +158,14 @@ def test_different_drift_alerts_again(
 
 
 def test_recurring_drift_alerts_again(
-    destinations: SimpleNamespace, document: Factory, drifted: ScannedResource, deliver: Factory
+    destinations: SimpleNamespace,
+    document: Factory,
+    drifted: ScannedResource,
+    finding: Factory,
+    deliver: Factory,
 ) -> None:
-    for findings in ((drifted,), (), (drifted,)):
-        deliver(document(*findings))
+    for item in (drifted, finding(Outcome.CLEAN), drifted):
+        deliver(document(item))
     assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(destinations)] == [
         ("drift", False),
         ("resolved", False),

@@ -209,9 +209,9 @@ class TestDuringDeployment:
         assert not timeline.scan(make_drifted(), during_deployment="the stack is locked").is_alert_due
         assert not timeline.scan(make_clean()).is_alert_due
 
-    def test_deferral_ends_after_two_hours(self, timeline: ScanTimeline) -> None:
+    def test_deferral_ends_after_an_hour(self, timeline: ScanTimeline) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}
-        assert not any(timeline.scan(make_drifted(), **locked).is_alert_due for _ in range(2))
+        assert not timeline.scan(make_drifted(), **locked).is_alert_due
         assert timeline.scan(make_drifted(), **locked).is_alert_due
 
 

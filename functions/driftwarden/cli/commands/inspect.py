@@ -11,6 +11,7 @@ from driftwarden.cli.commands.session import (
     StackSelection,
     list_logical_ids,
     resolve_stack_refs,
+    warn_about_stack,
 )
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError, ValueUnavailable
 from driftwarden.core.model import (
@@ -51,6 +52,7 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.stack import (
+    PARTIAL_SCAN_WARNING,
     ScanSettings,
     scan_single_resource,
 )
@@ -117,6 +119,9 @@ def print_decisions(
     (result,), (resource,) = details.results, details.report.resources
     if result.live is None:
         raise ReadError(f"{logical_id} of {stack} was not compared: {resource.reason or resource.outcome}")
+    if any(finding.suppression for finding in result.findings):
+        warnings = (text for text in details.report.warnings if text != PARTIAL_SCAN_WARNING)
+        warn_about_stack(session, state.ref, warnings)
     if session.out.json:
         session.out.print_json([row.to_json() for row in explain_result(result)])
         return 0

@@ -6,7 +6,7 @@ The `owned_by` finders that recognize a stack's own siblings are applied to each
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial, reduce
 from typing import Any
@@ -31,7 +31,7 @@ from driftwarden.core.model import (
     ResourceState,
     StackRef,
 )
-from driftwarden.core.property_paths import iter_strings, map_leaves
+from driftwarden.core.property_paths import get_value, iter_strings, map_leaves, replace_value
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import parse_resource_name
@@ -240,13 +240,11 @@ class SharedProperty:
         return value
 
     def _get(self, value: Any) -> Any:
-        for key in self.prop.pattern:
-            value = value.get(key, ABSENT) if isinstance(value, Mapping) else ABSENT
-        return value
+        return get_value(value, self.prop.pattern)
 
     def _set(self, properties: Properties, value: Any) -> Properties:
         is_unchanged = self._get(properties) == value
-        return properties if is_unchanged else _replace_at(properties, self.prop.pattern, value)
+        return properties if is_unchanged else replace_value(properties, self.prop.pattern, value)
 
 
 def _has_guess(declarations: Iterable[Any]) -> bool:
@@ -259,18 +257,10 @@ def _iter_possible_properties(properties: Properties, target: str) -> Iterator[P
     yield properties
     for name, value in properties.items():
         if is_hidden(value):
-            yield {**properties, name: _replace_hidden(try_parse_json(value), target)}
-            if isinstance(value, str) and name.endswith(
-                "s"
-            ):  # A whole list, such as `Roles`, can be unknown.
+            yield {
+                **properties,
+                name: map_leaves(try_parse_json(value), lambda v: target if is_hidden(v) else v),
+            }
+            # A whole list, such as `Roles`, can be unknown.
+            if isinstance(value, str) and name.endswith("s"):
                 yield {**properties, name: [target]}
-
-
-def _replace_hidden(value: Any, text: str) -> Any:
-    return map_leaves(value, lambda leaf: text if is_hidden(leaf) else leaf)
-
-
-def _replace_at(parent: Any, path: tuple[str, ...], value: Any) -> dict[str, Any]:
-    fields = dict(parent) if isinstance(parent, Mapping) else {}
-    fields[path[0]] = _replace_at(fields.get(path[0]), path[1:], value) if path[1:] else value
-    return {key: item for key, item in fields.items() if item is not ABSENT}

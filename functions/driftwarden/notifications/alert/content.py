@@ -271,6 +271,7 @@ def _build_lists(document: ScanReport, findings: Sequence[Finding], limit: int) 
         for resource in document.resources
         if (gaps := resource.list_gaps(GapCause.UNRETURNED))
     ]
+    warnings = [shorten(escape_controls(text), _MAX_TEXT_LENGTH) for text in document.warnings[:limit]]
     omitted = {
         "findings": sum(document.levels.values()) - len(findings),
         "notCompared": len(uncompared) - limit,
@@ -278,6 +279,7 @@ def _build_lists(document: ScanReport, findings: Sequence[Finding], limit: int) 
     return {
         "findings": [_build_finding_fields(document, finding) for finding in findings],
         "notCompared": list(map(_build_resource_fields, uncompared[:limit])),
+        **({"warnings": warnings} if warnings else {}),
         **({"partlyCompared": partly_compared[:limit]} if partly_compared else {}),
         "omitted": {name: count for name, count in omitted.items() if count > 0},
     }

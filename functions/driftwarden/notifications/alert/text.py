@@ -171,6 +171,8 @@ def _format_partly_compared(content: dict[str, Any]) -> Iterator[str]:
 
 
 def _format_footer(content: dict[str, Any]) -> Iterator[str]:
+    if "warnings" in content:
+        yield from ("", "WARNINGS", *(f"  {text}" for text in content["warnings"]))
     yield from ("", "WHAT IT MEANS", f"  {content['meaning']}")
     yield from ("", "NEXT STEP", *(f"  - {step}" for step in content["nextSteps"]))
     yield from ("", "FULL REPORT")

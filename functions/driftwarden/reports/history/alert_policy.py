@@ -28,10 +28,8 @@ REMINDER_INTERVALS: Final[ReminderIntervals] = {
     SeverityLevel.MEDIUM: timedelta(days=7),
     SeverityLevel.LOW: timedelta(days=7),
 }
-MAX_DEFERRAL: Final = timedelta(hours=2)
-"""Limits how long a stale deployment lock can delay alerts."""
-MAX_HOLD: Final = timedelta(hours=1)
-"""Limits how long another stack's deployment can delay the first alert of a finding that it may explain."""
+MAX_DEFERRAL: Final = timedelta(hours=1)
+"""Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -225,7 +223,7 @@ def _find_difference(finding: TrackedFinding) -> str:
 def _is_held(finding: TrackedFinding, now: str) -> bool:
     """Return whether a finding's first alert waits for another stack's deployment."""
     is_new = finding.is_open and finding.alerted is None
-    return is_new and finding.awaits_deployment and not has_elapsed(finding.first_seen, now, MAX_HOLD)
+    return is_new and finding.awaits_deployment and not has_elapsed(finding.first_seen, now, MAX_DEFERRAL)
 
 
 def _is_suppressed(finding: TrackedFinding) -> bool:

@@ -7,6 +7,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 from functools import cached_property
 from typing import Any, Generic, TypeVar
 
@@ -53,6 +54,7 @@ class ScanInputs:
         rules: The rules of the ignore file; None if the scan failed before reading it.
         ignores_undeclared: Whether the `undeclared` setting is `ignore`.
         lacks_acceptances: Whether the accepted values could not be loaded.
+        next_scan_within: The longest time until the next scan.
         read_live_value: Reads the redacted value at a logical id and path again, or returns UNKNOWN.
     """
 
@@ -61,6 +63,7 @@ class ScanInputs:
     rules: tuple[FileRule, ...] | None = None
     ignores_undeclared: bool = False
     lacks_acceptances: bool = False
+    next_scan_within: timedelta = timedelta()
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
     read_live_value: Callable[[str, Path], Any] = lambda _logical_id, _path: UNKNOWN

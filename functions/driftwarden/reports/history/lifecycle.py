@@ -15,10 +15,11 @@ from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
 from driftwarden.reports.history.coverage import track_coverage
 from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
 from driftwarden.reports.history.model import (
@@ -46,7 +47,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
     unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped once their end was sent.
     """
     document = evidence.document
-    now = document.finished_at
+    now, max_hold = document.finished_at, MAX_DEFERRAL - evidence.inputs.next_scan_within
     previous = {finding.key: finding for finding in before.findings}
     if before.destroyed_at and not document.destroyed:
         # Subscribers last heard that the stack was destroyed, so a reminder is due now.
@@ -56,6 +57,10 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         for finding in _extract_findings(evidence)
         if not _requires_full_scan(previous.get(finding.key), document)
     }
+    for key, finding in seen.items():
+        # Only a scan sends alerts, so one is held only if the next scan is certain to be in time.
+        if finding.awaits_deployment and has_elapsed(finding.first_seen, now, max_hold):
+            seen[key] = replace(finding, awaits_deployment=False)
     absent = (
         _update_absent(finding, evidence, now) if document.covers(finding.logical_id) else finding
         for key, finding in previous.items()

@@ -113,7 +113,7 @@ class TrackedFinding:
         transitions: Times of its state transitions in the last day.
         from_snapshot: True if it was detected by comparing with a snapshot.
         is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
-        awaits_deployment: Another stack's running deployment may explain it.
+        awaits_deployment: Its first alert can wait for another stack's deployment, which may explain it.
         accepted_by: The principal whose acceptance closed it.
         alerted: The finding as of its last alert; None if it was never alerted, or its end was alerted.
         unconfirmed_by: Id of a scan or revert whose notification may have made `alerted` outdated.

@@ -102,10 +102,6 @@ class ChainedLookup:
         self._lookups = lookups
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
-        """Iterate over the resources of the given types, except those that failed or do not exist yet."""
+        """Iterate over the resources of the given types, except failed ones and those being deployed."""
         for lookup in self._lookups:
-            for record in lookup.find_by_type(*type_names):
-                if record.is_deployed.is_yes or (
-                    record.is_deployed.awaits_deployment and not record.id_error
-                ):
-                    yield record
+            yield from (record for record in lookup.find_by_type(*type_names) if record.is_deployed.is_yes)

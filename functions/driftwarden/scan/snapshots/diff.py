@@ -30,6 +30,7 @@ from driftwarden.scan.snapshots.deployments import (
 )
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings import record_open_finding
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
 from driftwarden.secrets.references import MASK, iter_tokens
@@ -94,6 +95,7 @@ class SnapshotDiffer:
         result = replace(result, differences=(*result.differences, *tracker.compare(result)))
         result = replace(result, resource=replace(result.resource, hashed_paths=tuple(tracker.hashed_paths)))
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
+        result, policies = check_hidden_policies(result, snapshot.foreign_policies, encoder, context)
         earlier = stored.deployment if stored else None
         if self.scanner.records_decisions and earlier and earlier.observed:
             # After a deployment, `capture` has parts of this read, which prove nothing about it.
@@ -107,6 +109,7 @@ class SnapshotDiffer:
                 "open_findings": tuple(_iter_open_findings(result, encoder)),
                 "deployment": deployment.model_copy(update={"observed": capture.update_capture()}),
                 "unresolved": tracker.entries,
+                "foreign_policies": policies,
             }
         )
 

@@ -80,6 +80,18 @@ class UnresolvedSnapshot(ExtensibleModel):
     deployed_at: str
 
 
+class ForeignPolicySnapshot(ExtensibleModel):
+    """A policy that the resource's stack does not declare.
+
+    Attributes:
+        expected: Keyed hash of the document that is taken to be another stack's, or "" if there is none.
+        revision: That stack's revision in the last scan. Empty while the policy is a finding.
+    """
+
+    expected: str = ""
+    revision: str = ""
+
+
 class ResourceSnapshot(ExtensibleModel):
     """The expected values of one resource. Secrets are stored as HMACs.
 
@@ -88,6 +100,7 @@ class ResourceSnapshot(ExtensibleModel):
         tool_version: The Driftwarden version that read the capture.
         values: The scanner's part of the capture up to version 0.2.0. Now empty.
         unresolved: By the digest of their path.
+        foreign_policies: Likewise.
         stack_tags: The (property, key) of each stack tag that the resource has had.
     """
 
@@ -98,6 +111,7 @@ class ResourceSnapshot(ExtensibleModel):
     deployment: DeploymentSnapshot | None = None
     code: CodeCheck | None = None
     unresolved: dict[str, UnresolvedSnapshot] = Field(default={})
+    foreign_policies: dict[str, ForeignPolicySnapshot] = Field(default={})
     stack_tags: tuple[tuple[str, str], ...] = ()
 
     @property

@@ -19,6 +19,7 @@ from driftwarden.scan.secret_sources import list_relatives
 from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
 from driftwarden.secrets import MASK
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.findings import MASKED_VALUE
 from driftwarden.secrets.hashes import HashMatcher, get_secret_length, hash_secret
 from driftwarden.secrets.parts import split_secret
 from driftwarden.secrets.references import may_contain_secrets
@@ -88,7 +89,7 @@ class SecretHashes:
         parts = {
             part for result in results for value in result.secret_values for part in split_secret(value, "")
         }
-        secrets = [part for part in parts if self._redactor.redact_text(part) == MASK != part]
+        secrets = [part for part in parts - {MASK} if self._redactor.redact(part) == MASKED_VALUE]
         key = get_key() if secrets else None
         current = sorted(hash_secret(key, secret) for secret in secrets) if key else []
         entries = stored if set(current) <= set(stored) else dict.fromkeys((*current, *stored))

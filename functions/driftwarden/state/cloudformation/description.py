@@ -101,7 +101,9 @@ class StackDescription:
         """What a reader of the stack's report must know about its status."""
         if self.is_empty:
             return (f"The stack is {self.status}, so nothing is deployed and nothing was compared.",)
-        if self.is_stable or self.is_deploying:
+        if self.is_deploying:
+            return (f"The stack is {self.status}, so its template can have values that are not deployed.",)
+        if self.is_stable:
             return ()
         return (
             f"The stack is {self.status}, so its resources may not match its template. Finish or roll back "

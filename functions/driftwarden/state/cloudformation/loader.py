@@ -18,7 +18,7 @@ from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
 from driftwarden.state.template.inputs import Lookups, StackInputs, ValueUnavailable
-from driftwarden.state.template.resolver import TemplateResolver, limit_recursion
+from driftwarden.state.template.resolver import TemplateResolver
 
 AttributeReader: TypeAlias = Callable[[str, ResourceState, str], Any]
 """Reads an attribute of a live resource, given (region, resource, name). Raises ValueUnavailable."""
@@ -114,13 +114,12 @@ class StackLoader(Lookups):
     def _list_unlisted(self) -> list[str]:
         """Return the resources that the template creates, but the resource list lacks."""
         evaluate = self.resolver.evaluator.evaluate_condition
-        with limit_recursion():
-            return [
-                name
-                for name, item in self._template.resources.items()
-                if name not in self._rows
-                if "Condition" not in item or evaluate(str(item["Condition"])) is not False
-            ]
+        return [
+            name
+            for name, item in self._template.resources.items()
+            if name not in self._rows
+            if "Condition" not in item or evaluate(str(item["Condition"])) is not False
+        ]
 
     def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
         """Set `without_lookups` on the results of `load_records` that depend on a lookup."""

@@ -80,6 +80,7 @@ class StackDeclarations:
         return [
             ForeignResource(
                 stack=self.ref,
+                stack_revision=self.revision,
                 resource_type=type_name,
                 logical_id=logical_id,
                 physical_id=physical_id,

@@ -93,12 +93,12 @@ class Evaluator:
     def evaluate(self, value: Any) -> Any:
         """Return a JSON value with tokens for its unknown parts, or ABSENT for `AWS::NoValue`.
 
-        A value that exceeds the template's `SizeBudget` is unknown as a whole.
+        A value that exceeds the template's `SizeBudget`, or Python's recursion limit, is unknown as a whole.
         """
         try:
             with self._budget.limit_value():
                 return self._evaluate(value)
-        except BudgetExceededError:
+        except (BudgetExceededError, RecursionError):
             token = self._mark("the value", "it exceeds the size limit for evaluating this template")
             return token + (SECRET if self._may_have_secret else "")
 
@@ -124,7 +124,10 @@ class Evaluator:
         if name not in self._conditions:
             label = f"condition {name}"
             self._conditions[name] = self.reasons.add(label, ValueUnavailable("it refers to itself"))
-            result = self._test(self.template.conditions.get(name))
+            try:
+                result = self._test(self.template.conditions.get(name))
+            except RecursionError:
+                result = self._mark(label, "its chain of references is too long")
             if isinstance(result, str):
                 result = self.reasons.add(label, self.reasons.explain(result))
             self._conditions[name] = result

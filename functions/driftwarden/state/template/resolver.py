@@ -30,8 +30,7 @@ _SECRET_ATTRIBUTE: Final = re.compile(r"(ApiKey|Password|PrivateKey|Secret(Acces
 class TemplateResolver:
     """Resolves the resources of one stack on demand, and caches the results. Not thread-safe.
 
-    A value that cannot be resolved becomes a token (see `core/unknown_values.py`). The public methods raise
-    `TemplateError` only if a chain of references is too long.
+    A value that cannot be resolved becomes a token (see `core/unknown_values.py`).
     """
 
     def __init__(self, template: Template, inputs: StackInputs, lookups: Lookups | None = None) -> None:
@@ -48,12 +47,10 @@ class TemplateResolver:
 
     def resolve_resource(self, logical_id: str) -> ResourceState:
         """Return the state of a resource in the template, whatever its condition."""
-        with limit_recursion():
-            identity = self._get_identity(logical_id)
-            record, attributes = identity.translate(), identity.list_arns()
-            values = self._get_properties(logical_id)
-            declaration = self._template.resources[logical_id]
-            deletion_policy = self.evaluator.evaluate(declaration.get("DeletionPolicy"))
+        identity = self._get_identity(logical_id)
+        record, attributes = identity.translate(), identity.list_arns()
+        values = self._get_properties(logical_id)
+        declaration = self._template.resources[logical_id]
         if not isinstance(values, Mapping):
             error = self.evaluator.reasons.explain(values)
             return replace(record, id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable))
@@ -67,13 +64,12 @@ class TemplateResolver:
             no_echo_patterns=tuple(paths.secret_patterns),
             unknown_values=tuple(paths.unknown),
             dependencies=tuple(sorted({*self._dependencies[logical_id], *depends_on})),
-            is_retained=deletion_policy in RETAIN_POLICIES,
+            is_retained=self.evaluator.evaluate(declaration.get("DeletionPolicy")) in RETAIN_POLICIES,
         )
 
     def resolve_output(self, name: str) -> Any:
         """Return an output's value with masks and tokens, or ABSENT if it is not declared."""
-        with limit_recursion():
-            value = self.evaluator.evaluate(get_value(self._template.outputs, (name, "Value")))
+        value = self.evaluator.evaluate(get_value(self._template.outputs, (name, "Value")))
         return PathCollector(self.evaluator.reasons).convert(value)
 
     def is_secret_output(self, name: str) -> bool:
@@ -83,8 +79,7 @@ class TemplateResolver:
 
     def get_secret_parameters(self, logical_id: str) -> frozenset[str]:
         """Return the parameters of a nested stack that receive a secret, or `*` if any of them may."""
-        with limit_recursion():
-            values = self._get_property(logical_id, "Parameters")
+        values = self._get_property(logical_id, "Parameters")
         parameters = values if isinstance(values, Mapping) else {"*": values}
         return frozenset(name for name, value in parameters.items() if has_secret(value))
 

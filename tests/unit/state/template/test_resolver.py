@@ -285,6 +285,26 @@ def test_value_that_grows_along_a_chain_of_resources_is_unknown() -> None:
     assert "size limit" in resolver.resolve_resource("R19").unknown_values[0].reason
 
 
+def test_overlong_chain_of_references_leaves_the_other_values_known() -> None:
+    resources: dict[str, Any] = {
+        f"R{number}": {
+            "Type": "AWS::CodeCommit::Repository",
+            "Properties": {
+                "RepositoryName": {"Fn::GetAtt": f"R{number - 1}.Name"} if number else "x",
+                "RepositoryDescription": "known",
+            },
+        }
+        for number in range(500)
+    }
+    conditions = {f"C{number}": {"Condition": f"C{number + 1}"} for number in range(2_000)}
+    inputs = replace(INPUTS, physical_ids=dict.fromkeys(resources, "id"))
+    resolver = TemplateResolver(parse_template({"Resources": resources, "Conditions": conditions}), inputs)
+    record = resolver.resolve_resource("R499")
+    assert [value.path for value in record.unknown_values] == [("RepositoryName",)]
+    assert record.properties["RepositoryDescription"] == "known"
+    assert isinstance(resolver.evaluator.evaluate_condition("C0"), str)
+
+
 def test_oversized_value_that_may_contain_a_secret_is_masked() -> None:
     assert resolve(f"Value: {OVERSIZED['Sub']}").properties == {"Value": "***"}
 
