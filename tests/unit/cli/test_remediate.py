@@ -457,4 +457,4 @@ def test_revert_that_sends_no_request_is_not_applied(run: CliRunner, monkeypatch
     create_drifted_stack()
     monkeypatch.setattr("driftwarden.remediation.writes._run_writes", lambda _: None)
     result = run("drift", "Shop", "--revert", "--yes")
-    assert (result.status, "nothing was sent" in result.out) == (2, True)
+    assert (result.status, "no request can make this change" in result.out) == (2, True)

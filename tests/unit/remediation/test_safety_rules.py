@@ -155,7 +155,13 @@ UNSAFE: Final = (
         {"GlobalSecondaryIndexes": [{"IndexName": "i", **UNITS}]},
         live={"GlobalSecondaryIndexes": [{"IndexName": "i"}]},
     ),
-    UnsafeUpdate("EC2::Route", "propagates", {"GatewayId": "g"}, {"Origin": "EnableVgwRoutePropagation"}),
+    UnsafeUpdate(
+        "EC2::Route",
+        "propagates",
+        {"GatewayId": "g"},
+        {"Origin": "EnableVgwRoutePropagation"},
+        live={"GatewayId": "other"},
+    ),
     UnsafeUpdate("EC2::SecurityGroup", "no egress", {"SecurityGroupEgress": []}),
     UnsafeUpdate("ECS::Service", "Auto Scaling", {"DesiredCount": 1}, {"serviceArn": SERVICE_ARN}),
     UnsafeUpdate(
