@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from typing import Final
 
@@ -34,7 +35,7 @@ def main() -> None:
         progress.print_step("Save the HTML report")
         walkthrough.run_cli("index", "--download", str(REPORT_DIRECTORY))
         _revert_whole_stack(walkthrough)
-        _revert_one_resource(walkthrough)
+        _revert_one_finding(walkthrough)
     print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
 
 
@@ -67,17 +68,21 @@ def _revert_whole_stack(walkthrough: Walkthrough) -> None:
     walkthrough.confirm_resolution(ORDERS, paths)
 
 
-def _revert_one_resource(walkthrough: Walkthrough) -> None:
+def _revert_one_finding(walkthrough: Walkthrough) -> None:
     progress = walkthrough.progress
     progress.print_step("Check the cdkd stack Network from the command line, which needs no deployment")
     progress.print_detail(walkthrough.run_cli("drift", "Network", status=1))
-    walkthrough.approve(walkthrough.request_revert("Network"), "--resource", "WebGroup")
+    entries = map(
+        json.loads, walkthrough.run_cli("drift", "Network", "--format", "jsonl", status=1).splitlines()
+    )
+    findings = [entry["id"] for entry in entries if "id" in entry and entry["logicalId"] == "WebGroup"]
+    walkthrough.approve(walkthrough.request_revert(*findings))
 
-    progress.print_step("Check again. Only PrivateSubnet, which was not approved, still has drift")
+    progress.print_step("Check again. Only PrivateSubnet, which was not requested, still has drift")
     output = walkthrough.run_cli("drift", "Network", status=1)
     progress.print_detail(output)
     if "WebGroup" in output or "PrivateSubnet" not in output:
-        raise CheckFailed("The revert did not change exactly the approved resource.")
+        raise CheckFailed("The revert did not change exactly the requested finding.")
 
 
 if __name__ == "__main__":

@@ -145,25 +145,26 @@ class Walkthrough:
         lines = self.retry(run_scanners).splitlines()
         self.progress.print_detail("\n".join(line for line in lines if line.startswith("Stack ")))
 
-    def read_alert(self, stack: str, paths: Collection[str]) -> None:
-        """Wait for a drift alert that has a finding for each of the property paths."""
+    def read_alert(self, stack: str, paths: Collection[str]) -> list[str]:
+        """Wait for a drift alert that has a finding for each of the property paths, and return their ids."""
         self.progress.print_step(f"Read the alert for {stack}")
-        self._print_alert(stack, "drift", "findings", paths)
+        alert = self._print_alert(stack, "drift", "findings", paths)
+        return [finding["id"] for finding in alert["findings"] if finding["path"] in paths]
 
-    def request_revert(self, stack: str) -> str:
-        """Request a revert, wait for the approvers' notification, and return the plan id."""
-        self.progress.print_step(f"Request a revert of {stack}. The approvers receive the plan")
-        response = json.loads(self.run_cli("revert", "request", stack, "--reason", "undo edits", "--json"))
+    def request_revert(self, *names: str) -> str:
+        """Request a revert of findings or a stack, wait for the notification, and return the plan id."""
+        self.progress.print_step(f"Request a revert of {', '.join(names)}. The approvers receive the plan")
+        response = json.loads(self.run_cli("revert", "request", *names, "--reason", "undo edits", "--json"))
         if response["outcome"] != "planned":
             raise CheckFailed(f"No revert was planned: {response}")
         request = self._wait_for_notification(response["planId"], {"approvalRequested"})
         self.progress.print_detail(format_message(request))
         return str(response["planId"])
 
-    def approve(self, plan_id: str, *selection: str) -> None:
-        """Approve a plan and wait for its outcome. `selection` are options of `revert approve`."""
+    def approve(self, plan_id: str) -> None:
+        """Approve a plan and wait for its outcome."""
         self.progress.print_step("Approve. The gate reverts what was approved and reads it again")
-        self.run_cli("revert", "approve", plan_id[:12], *selection, "--reason", "reviewed")
+        self.run_cli("revert", "approve", plan_id[:12], "--reason", "reviewed")
         outcome = self._wait_for_notification(plan_id, set(RunStatus))
         self.progress.print_detail(format_message(outcome))
         # SQS can return the old value for a minute. The scan that follows confirms the revert.
@@ -176,7 +177,7 @@ class Walkthrough:
         self.scan([stack], has_drift=False)
         self._print_alert(stack, "resolved", "closed", paths)
 
-    def _print_alert(self, stack: str, kind: str, section: str, paths: Collection[str]) -> None:
+    def _print_alert(self, stack: str, kind: str, section: str, paths: Collection[str]) -> dict[str, Any]:
         def matches(body: dict[str, Any]) -> bool:
             return (body.get("stack"), body.get("kind")) == (stack, kind) and set(paths) <= {
                 entry["path"] for entry in body[section]
@@ -184,6 +185,7 @@ class Walkthrough:
 
         alert = self.inbox.wait_for(f"The {kind} alert for {', '.join(paths)}", matches)
         self.progress.print_detail(format_message(alert))
+        return alert
 
     def _wait_for_notification(self, plan_id: str, kinds: Collection[str]) -> dict[str, Any]:
         return self.inbox.wait_for(

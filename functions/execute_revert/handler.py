@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.core.errors import UnverifiedInvocationError
-from driftwarden.remediation.approval.documents import Decision, PlanDocument
+from driftwarden.core.errors import GateError, UnverifiedInvocationError
+from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, Decision, PlanDocument
 from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES
 from driftwarden.remediation.approval.executor import PlanExecutor
 from driftwarden.remediation.approval.masked_values import load_masked_value_check
-from driftwarden.remediation.approval.rules import matches_approved_selection, matches_execution_input
+from driftwarden.remediation.approval.rules import matches_execution_input, matches_plan
 from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, get_current_time
@@ -38,6 +38,8 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 def _execute(execution: str, environment: GateEnvironment, guard: BatchGuard) -> dict[str, Any]:
     run, _ = environment.require_run(execution, *EXECUTE_STATES)
     plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    if plan.plan.scope is None:
+        raise GateError(OUTDATED_MESSAGE)
     decision = _verify_approval(run, plan, execution, environment)
     execute = PlanExecutor(
         audit_store=environment.audit_store,
@@ -56,18 +58,21 @@ def _execute(execution: str, environment: GateEnvironment, guard: BatchGuard) ->
 def _verify_approval(
     run: RunInput, plan: PlanDocument, execution: str, environment: GateEnvironment
 ) -> Decision:
-    """Return the run's decision after checking that enough approvers submitted exactly this selection.
+    """Return the run's decision after checking that enough approvers approved exactly this plan.
 
     Approvals of an earlier run of the same plan do not count.
     """
     decision = environment.load_verified_decision(run)
     run_info = environment.verifier.require_execution(execution, environment.run_arn)
+    expand_plan_id = environment.audit_store.expand_plan_id
     for decision_execution in decision.executions:
         source = environment.verifier.require_execution(decision_execution, environment.decide_arn)
         matches_input = source.started_at >= run_info.started_at and matches_execution_input(
             decision, source.input, by_approver=True
         )
-        if not matches_input or not matches_approved_selection(decision, plan, source.input):
+        # A short id must name no other plan, even if the recorder did not check that.
+        matches_input = matches_input and expand_plan_id(source.input["planId"]) == run.plan_id
+        if not (matches_input and matches_plan(decision, plan)):
             raise UnverifiedInvocationError(
                 f"The stored decision on plan {run.plan_id} does not match the input of {source.arn}. "
                 "No action was taken. Check the object's version history to find who wrote it."

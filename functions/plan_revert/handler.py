@@ -15,21 +15,31 @@ from driftwarden.remediation.approval.masked_values import digest_masked_values
 from driftwarden.remediation.approval.notification_text import render_nested_advice
 from driftwarden.remediation.approval.review import build_review
 from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
-from driftwarden.remediation.approval.selection import get_removable_paths
+from driftwarden.remediation.approval.scope import limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
-from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.plan_models import PlanContent, PlanScope
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.remaining import list_remaining_drift
 from plan_revert.runs import find_next_run
 from runtime.function import logger
-from runtime.gate import GateEnvironment, RevertRequest, dispatch_step, get_current_time, parse_input
-from runtime.nested_stacks import find_nested_stacks
+from runtime.gate import (
+    FindingsRequest,
+    GateEnvironment,
+    RevertRequest,
+    dispatch_step,
+    get_current_time,
+    parse_input,
+)
+from runtime.nested_stacks import list_descendants
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
 _MAX_LISTED = 20
 _MAX_REASON_LENGTH = 1200
+_REMOVALS_ADVICE = (
+    'undeclared values stay unless the request has their ids, or "removals": true (--remove-undeclared)'
+)
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -40,32 +50,39 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
-    request = parse_input(RevertRequest, execution_input, "a revert request")
+    request: RevertRequest | FindingsRequest
+    if "findings" in execution_input:
+        request = parse_input(FindingsRequest, execution_input, "a request for findings")
+    else:
+        request = parse_input(RevertRequest, execution_input, "a revert request")
     stack = environment.get_revertible_stack(environment.resolve_request(request))
     stack.check_writable()
-    content = stack.create_plan()
+    scan = stack.scan()
+    if isinstance(request, FindingsRequest):
+        scope = resolve_findings(request.findings, scan)
+    else:
+        scope = PlanScope(removals=request.removals)
+    unlimited = stack.create_plan(limit_scan(scan, scope))
+    content = limit_plan(unlimited, scope)
     plan = build_plan_document(content, now=get_current_time())
     key = environment.audit_store.put_plan(plan)
     response = {
         "planId": plan.plan_id,
+        "stack": stack.ref.name,
+        "region": stack.ref.region,
         "source": stack.ref.source.value,
         "plan": environment.audit_store.get_location(key).uri,
         "resources": len(content.resources),
-        "removals": len(get_removable_paths(content)),
+        "removals": len(content.removals),
         "refused": len(content.refused),
         "requestedBy": request.requested_by,
         "why": "",
     }
     logger.info("Plan created", extra={"result": response})
-    if not content.resources and not get_removable_paths(content):
-        nested = _list_drifted_nested_stacks(environment, stack.ref)
-        return {
-            **response,
-            **_explain_empty_plan(content, stack, nested),
-            "number": 0,
-            "name": "",
-            "review": {},
-        }
+    if not content.list_items():
+        nested = [] if scope.paths else _list_drifted_nested_stacks(environment, stack.ref)
+        explanation = _explain_empty_plan(content, unlimited, stack, nested)
+        return {**response, **explanation, "number": 0, "name": "", "review": {}}
     # The review is checked against the stored plan, which an earlier request may have written.
     plan = environment.audit_store.get_plan(stack.ref, plan.plan_id)
     digests = digest_masked_values(content, environment.clients, environment.key_arn)
@@ -78,29 +95,27 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
 def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackRef) -> list[str]:
     """Return the names of the stacks nested in `root` that have drift or could not be compared."""
-    store = environment.get_revertible_stack(root).open_store()
-    pending, seen, drifted = set(find_nested_stacks(store, root)), {root}, []
-    while pending:
-        seen.add(ref := pending.pop())
+    drifted = []
+    for ref in list_descendants(environment.get_revertible_stack(root).open_store(), root):
         try:
-            pending |= set(find_nested_stacks(store, ref)) - seen
             plan = environment.get_revertible_stack(ref).create_plan()
             if plan.resources or plan.removals or plan.refused:
                 drifted.append(ref.name)
         except DriftwardenError as error:
             logger.warning("Failed to scan nested stack %s (%s)", ref.name, type(error).__name__)
             drifted.append(ref.name)
-    return sorted(drifted)
+    return drifted
 
 
-def _explain_empty_plan(content: PlanContent, stack: RevertibleStack, nested: list[str]) -> dict[str, Any]:
+def _explain_empty_plan(
+    content: PlanContent, unlimited: PlanContent, stack: RevertibleStack, nested: list[str]
+) -> dict[str, Any]:
     """Distinguish a stack without drift from unrevertible drift and from empty state."""
     blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
-    blockers += [
-        f"{removal.logical_id} ({item.path}): {item.cannot}"
-        for removal in content.removals
-        for item in removal.items
-    ]
+    if content.scope and content.scope.paths:
+        blockers = blockers or ["the selected findings have no value that can be written"]
+    elif unlimited.removals and not (content.scope and content.scope.removals):
+        blockers.append(_REMOVALS_ADVICE)
     advice = f". {render_nested_advice(nested, content.region)}" if nested else ""
     if blockers:
         reasons = [shorten(text, _MAX_REASON_LENGTH) for text in blockers[:_MAX_LISTED]]
@@ -123,8 +138,10 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     decision = environment.load_verified_decision(run)
     rescan = environment.get_revertible_stack(run.ref).scan()
     approved = environment.audit_store.get_plan(run.ref, run.plan_id).plan
-    verified = verify_resources(decision, plan_stack(rescan), check_approved(approved, decision, rescan))
-    stale = list_stale_paths(approved, decision, rescan)
+    scope = approved.scope or PlanScope()
+    current = limit_plan(plan_stack(limit_scan(rescan, scope)), scope)
+    verified = verify_resources(decision, current, check_approved(approved, rescan))
+    stale = list_stale_paths(approved, rescan)
     verification = Verification(
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,

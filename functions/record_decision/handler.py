@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
+from driftwarden.core.errors import ApprovalExpired, GateError, UnknownPlan, UnverifiedInvocationError
 from driftwarden.remediation.approval.audit_store import AuditStore
-from driftwarden.remediation.approval.documents import ApprovalRequest, Decision
+from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, ApprovalRequest, Decision
 from driftwarden.remediation.approval.execution_verifier import (
     APPROVAL_STATE,
     IDENTIFY_STATE,
@@ -14,12 +14,13 @@ from driftwarden.remediation.approval.execution_verifier import (
     ExecutionInfo,
 )
 from driftwarden.remediation.approval.keys import build_run_name
+from driftwarden.remediation.approval.review import get_scope
 from driftwarden.remediation.approval.rules import (
     DecisionRequest,
     build_already_decided_error,
     build_decision,
-    is_same_decision,
     matches_execution_input,
+    matches_plan,
 )
 from record_decision.inputs import CancellationInput, DecisionInput
 from record_decision.task_token import resume_execution
@@ -46,17 +47,13 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.decide_arn)
     execution_input = parse_input(DecisionInput, caller.input, "a decision")
-    return _process_decision(
-        execution_input.plan_id, execution_input.to_request(execution), caller, environment
-    )
+    return _process_decision(execution_input.to_request(execution), caller, environment)
 
 
 def _cancel(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.revert_arn)
     execution_input = parse_input(CancellationInput, caller.input, "a cancellation")
-    return _process_decision(
-        execution_input.plan_id, execution_input.to_request(execution), caller, environment
-    )
+    return _process_decision(execution_input.to_request(execution), caller, environment)
 
 
 def _identify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
@@ -70,15 +67,19 @@ def _identify(event: dict[str, Any], execution: str, environment: GateEnvironmen
 
 
 def _process_decision(
-    plan_id: str, request: DecisionRequest, caller: ExecutionInfo, environment: GateEnvironment
+    request: DecisionRequest, caller: ExecutionInfo, environment: GateEnvironment
 ) -> dict[str, Any]:
     audit_store = environment.audit_store
+    plan_id = audit_store.expand_plan_id(request.plan_id)
     approvals, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
     if caller.started_at < run.started_at:
         raise ApprovalExpired(
             f"{caller.name} decided on an earlier request for plan {plan_id}, which has ended; nothing was "
             "changed. Submit a new decision for the pending request."
         )
+    if request.decision == "approve" and get_scope(run.input) is None:
+        resume_execution(environment.clients, approvals, None)
+        raise GateError(OUTDATED_MESSAGE)
     stored, etag = audit_store.get_decision_with_etag(plan_id, approvals[0].number)
     forgery_error = _detect_forgery(stored, approvals[0], run, environment) if etag else None
     if forgery_error and not _is_awaiting_approval(run, environment):
@@ -94,7 +95,7 @@ def _process_decision(
         stored = _store_decision(proposed, environment, forgery_error, etag)
     delivered = run.status == RUNNING and resume_execution(environment.clients, approvals, stored)
     is_own_decision = request.execution in stored.executions
-    if not is_own_decision and not (delivered and is_same_decision(stored, request)):
+    if not is_own_decision and not (delivered and stored.decision == request.decision):
         raise build_already_decided_error(stored, delivered_now=delivered)
     # Tokens are single-use, so an earlier attempt may have delivered an already stored decision.
     if not delivered and (stored is proposed or run.status != RUNNING):
@@ -191,6 +192,10 @@ def _detect_forgery(
         matches_input
         and source.started_at >= run.started_at
         and stored_run_id == (approval.plan_id, approval.number, approval.ref)
+        and (
+            stored.decision != "approve"
+            or matches_plan(stored, environment.audit_store.get_plan(stored.ref, stored.plan_id))
+        )
     ):
         return None
     return UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")

@@ -14,6 +14,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
 from driftwarden.remediation.approval.documents import (
+    OUTDATED_MESSAGE,
     PLAN_ID_PATTERN,
     SCHEMA_VERSION,
     ApprovalRequest,
@@ -106,6 +107,7 @@ class OutcomeEvent:
     run: PartialRunInput
     execution: str
     name: str
+    scope: dict[str, Any] | None
     digest: str | None = None
     """Digest of the decision that the run received, if any."""
 
@@ -142,6 +144,7 @@ class OutcomeEvent:
             verification=verification,
             requester=run.requester,
             approver=run.approver,
+            scope=self.scope,
             error=self._get_error_message(status, genuine=genuine),
         )
 
@@ -151,6 +154,8 @@ class OutcomeEvent:
                 "The stored decision was not received by the run: either delivery failed or it was forged. "
                 "Check the object's version history to find who wrote it."
             )
+        if self.scope is None and status in (RunStatus.CANCELLED, RunStatus.EXPIRED):
+            return OUTDATED_MESSAGE
         return (
             format_execution_error(self.run.error)
             if status in (RunStatus.FAILED, RunStatus.STOPPED)

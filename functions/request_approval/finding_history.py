@@ -2,28 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import StackId
-from driftwarden.remediation.approval.documents import Decision, RunOutcome, VerificationStatus
-from driftwarden.remediation.approval.selection import (
-    select_paths,
-)
-from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.approval.documents import RunOutcome, VerificationStatus
+from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.history.lifecycle import mark_reverted
 from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import logger
 from runtime.gate import GateEnvironment
-
-
-def _iter_approved_paths(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
-    """Yield `(logical_id, path)` for each approved change and removal."""
-    if decision is None:
-        return
-    for selected in select_paths(plan, decision.resources, decision.removals):
-        yield from ((name, path) for name, paths in selected.items() for path in paths)
 
 
 def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:
@@ -40,7 +27,7 @@ def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) 
         return
     try:
         plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
-        paths = {path for path in _iter_approved_paths(plan, outcome.decision) if path[0] in verified_ids}
+        paths = {(name, item.path) for name, item in plan.list_items() if name in verified_ids}
         bucket = ReportBucket(
             environment.clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )

@@ -4,9 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from driftwarden.core.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
-from driftwarden.notifications.sinks.sns import publish_notification
-from driftwarden.remediation.approval.documents import RunStatus
+from driftwarden.core.errors import (
+    GateError,
+    IdentityUnknown,
+    PublishError,
+    ServiceUnavailableError,
+    UnverifiedInvocationError,
+)
+from driftwarden.core.model import StackId
+from driftwarden.notifications.sinks.chat import build_request_message
+from driftwarden.notifications.sinks.sns import publish_notification, publish_text
+from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, RunStatus
 from driftwarden.remediation.approval.execution_verifier import (
     APPROVAL_STATE,
     RUNNING,
@@ -24,7 +32,8 @@ from driftwarden.remediation.approval.notification import (
     count_hidden_warnings,
 )
 from driftwarden.remediation.approval.notification_text import render_cause
-from driftwarden.remediation.approval.review import build_review
+from driftwarden.remediation.approval.review import build_review, get_scope
+from driftwarden.remediation.plan_models import PlanContent
 from request_approval.events import (
     ApprovalRequestEvent,
     OutcomeEvent,
@@ -68,6 +77,8 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     run, state = environment.require_run(execution, APPROVAL_STATE)
     request = parse_input(ApprovalRequestEvent, event, "an approval request")
     plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    if plan.plan.scope is None:
+        raise GateError(OUTDATED_MESSAGE)
     approval = build_approval_request(
         run,
         execution,
@@ -83,21 +94,23 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
             f"The review in the input of {execution} does not match plan {run.plan_id}. No approval was "
             "requested. Request the revert again; if this recurs, check who changed the planner function."
         )
-    notification = build_approval_notification(approval, plan, links)
+    notification = build_approval_notification(
+        approval, plan, links, environment.audit_store.get_editors(plan.plan)
+    )
     # An approver may have read either the notification or the console.
     hidden = max(count_hidden_warnings(notification), review["omitted"].get("warnings", 0))
     approval = approval.model_copy(update={"hidden_warnings": hidden})
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
     emit_deployment_metric("ApprovalsWanted", environment.deployment)
-    _publish(environment, notification)
+    _publish_request(environment, notification, plan.plan)
     return {"expiresAt": approval.expires_at}
 
 
 def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     info = environment.verifier.require_execution(execution, environment.run_arn)
     last_state = environment.verifier.get_last_state(execution) if info.status == RUNNING else None
-    if last_state is None or last_state.name != APPROVAL_STATE:
+    if last_state is None or last_state.name != APPROVAL_STATE or get_scope(info.input) is None:
         return {"reminded": False}
     environment.verifier.verify_parent(info)
     run = parse_input(RunInput, last_state.input, "a run of a plan")
@@ -106,7 +119,8 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
         run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds
     )
     plan = environment.audit_store.get_plan(run.ref, run.plan_id)
-    _publish(environment, build_reminder_notification(approval, plan, environment.build_approval_links(plan)))
+    links, editors = environment.build_approval_links(plan), environment.audit_store.get_editors(plan.plan)
+    _publish_request(environment, build_reminder_notification(approval, plan, links, editors), plan.plan)
     return {"reminded": True}
 
 
@@ -155,12 +169,15 @@ def _record_outcome(
             {
                 **info.input,
                 **state_input,
+                # A request for findings leaves it to the planner to name the stack.
+                **state_input.get("plan", {}),
                 **_get_verified_run_id(info),
                 **_resolve_identities(environment, info, state_input),
             }
         ),
         execution=info.arn,
         name=info.name,
+        scope=get_scope(info.input),
         digest=decision.get("digest") if isinstance(decision, dict) else None,
     )
     outcome = outcome_event.build_outcome(environment.audit_store)
@@ -217,3 +234,14 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
 
 def _publish(environment: GateEnvironment, notification: Alert) -> None:
     publish_notification(environment.clients, environment.approvals_topic_arn, notification)
+
+
+def _publish_request(environment: GateEnvironment, notification: Alert, plan: PlanContent) -> None:
+    _publish(environment, notification)
+    if topic := environment.get_chat_topic(plan.ref):
+        message = build_request_message(notification, StackId.from_ref(plan.ref, plan.account))
+        try:
+            publish_text(environment.clients, topic, message)
+        except PublishError:
+            # A retry would notify the approvers twice.
+            logger.exception("Failed to send the request to chat")

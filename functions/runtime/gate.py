@@ -9,15 +9,16 @@ from datetime import UTC, datetime
 from functools import cached_property
 from typing import Annotated, Any, TypeAlias, TypeVar
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, ValidationError
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, StrictBool, ValidationError
 from pydantic.alias_generators import to_camel
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
+from driftwarden.core.finding_ids import FINDING_ID_PATTERN, find_stack
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.formatting.sanitize import has_readable_text
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.notifications.sinks.sns import publish_notification
 from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
 from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType, PlanDocument
@@ -46,6 +47,7 @@ from runtime.function import (
     redactor,
     run_with_redaction,
 )
+from runtime.nested_stacks import list_descendants
 from runtime.settings_layer import read_settings_layer
 
 E = TypeVar("E", bound=BaseModel)
@@ -76,14 +78,24 @@ class StepInvocation(GateEvent):
     execution: str = Field(min_length=1, max_length=2048)
 
 
-class RevertRequest(GateEvent):
-    """Input of the `revert` state machine. `source` is needed only if the name is ambiguous."""
+class _Request(GateEvent):
+    reason: Reason
+    requested_by: str | None = Field(default=None, max_length=512)
+
+
+class FindingsRequest(_Request):
+    """Input of the `revert` state machine that selects findings of one stack."""
+
+    findings: list[Annotated[str, Field(pattern=FINDING_ID_PATTERN)]] = Field(min_length=1, max_length=200)
+
+
+class RevertRequest(_Request):
+    """Input of the `revert` state machine for a whole stack. `source` is needed if the name is ambiguous."""
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=r"^[a-z]{2,4}(-[a-z]+)+-\d{1,2}$")
     source: SourceKind | None = None
-    reason: Reason
-    requested_by: str | None = Field(default=None, max_length=512)
+    removals: StrictBool = False
 
 
 class DecisionReference(GateEvent):
@@ -131,6 +143,7 @@ class _StackOverrides(GateEvent):
     role_arn: str | None = None
     undeclared: UndeclaredMode | None = None
     grants: RevertGrants = RevertGrants()
+    chat: bool = False
 
 
 class GateEnvironment(FunctionEnvironment):
@@ -158,6 +171,7 @@ class GateEnvironment(FunctionEnvironment):
     undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
     writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
     key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
+    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
     watched: Json[dict[str, _StackOverrides]] = Field(
         alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
     )
@@ -195,6 +209,7 @@ class GateEnvironment(FunctionEnvironment):
             decide=self.decide_arn,
             revert=self.revert_arn,
             approvals=self.approvals,
+            timeout_seconds=self.approval_seconds,
             deployment=self.deployment,
         )
 
@@ -216,7 +231,7 @@ class GateEnvironment(FunctionEnvironment):
         if run.name != info.name or (run.name, run.ref) != (initial_input.name, initial_input.ref):
             raise UnverifiedInvocationError(
                 f"The execution is named {info.name}, but its plan requires {run.name}. No action was taken. "
-                "To request a revert, start the revert state machine with stack, region and reason."
+                "To request a revert, start the revert state machine with findings and reason."
             )
         self.verifier.verify_parent(info)
         return run, state
@@ -244,8 +259,10 @@ class GateEnvironment(FunctionEnvironment):
             )
         return decision
 
-    def resolve_request(self, request: RevertRequest) -> StackRef:
-        """Return the requested stack. Raises UsageError if both sources allow reverts under its name."""
+    def resolve_request(self, request: RevertRequest | FindingsRequest) -> StackRef:
+        """Return the requested stack. Raises UsageError if it is ambiguous or the ids match none."""
+        if isinstance(request, FindingsRequest):
+            return self._find_stack(request.findings)
         refs = [
             StackRef(request.stack, request.region, kind)
             for kind in SourceKind
@@ -258,6 +275,28 @@ class GateEnvironment(FunctionEnvironment):
                 "Set `source` (--source in the CLI) to cdkd or cloudformation."
             )
         return (allowed or refs)[0]
+
+    def _find_stack(self, ids: list[str]) -> StackRef:
+        def identify(key: str, role: str | None) -> StackId:
+            region, _, name = key.partition("/")
+            account = role.split(":")[4] if role else self.clients.account_id
+            return StackId.from_ref(StackRef.from_qualified_name(name, region), account)
+
+        def list_nested(parent: StackId) -> list[StackId]:
+            refs = list_descendants(self.get_revertible_stack(parent.ref).open_store(), parent.ref)
+            return [StackId.from_ref(ref, parent.account) for ref in refs]
+
+        if stack := find_stack(ids, (identify(k, v.role_arn) for k, v in self.watched.items()), list_nested):
+            return stack.ref
+        raise UsageError(
+            f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id and the "
+            "deployment, or set revert = true for the stack in infra/watched-stacks.toml."
+        )
+
+    def get_chat_topic(self, ref: StackRef) -> str | None:
+        """Return the ARN of the chat topic if the stack's messages go there."""
+        overrides = self._find_overrides(ref)
+        return self.chat_topic_arn if overrides and overrides.chat else None
 
     def _find_overrides(self, ref: StackRef) -> _StackOverrides | None:
         if "/" in ref.name or StackRef.from_qualified_name(ref.qualified_name, ref.region) != ref:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import StackRef
 from driftwarden.state.source import StackSource
@@ -19,3 +21,13 @@ def find_nested_stacks(store: StackSource, ref: StackRef) -> list[StackRef]:
         for record in store.load(ref).records.values()
         if record.resource_type == "AWS::CloudFormation::Stack"
     ]
+
+
+def list_descendants(store: StackSource, root: StackRef) -> list[StackRef]:
+    """Return the stacks nested in `root` at any depth. An unreadable one is listed without its children."""
+    pending, seen = set(find_nested_stacks(store, root)), set[StackRef]()
+    while pending:
+        seen.add(ref := pending.pop())
+        with suppress(StateError):
+            pending |= set(find_nested_stacks(store, ref)) - seen
+    return sorted(seen)

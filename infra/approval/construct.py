@@ -23,7 +23,7 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from infra.approval.stack_settings import configure_stacks
+from infra.approval.stack_settings import configure_chat, configure_stacks
 from infra.approval.writer_role import RevertRole
 from infra.config.models import WatchedStack
 from infra.iam import approval as approval_iam
@@ -105,6 +105,7 @@ class ApprovalWorkflow(Construct):
             policy.attach_to_role(self.executor.role)
         configure_stacks(self, self.planner, stacks, shared, can_write=False)
         configure_stacks(self, self.executor, stacks, shared, can_write=True)
+        configure_chat(self, self.requester, stacks, defaults)
         protected = ProtectedResources(
             name=cdk.Stack.of(self).stack_name,
             reports=self._arns.reports,
@@ -296,7 +297,9 @@ class ApprovalWorkflow(Construct):
         suppress_wildcard_arns(
             policy,
             "Documents and executions are named after plans; the patterns cover only this gate.",
-            *self._arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes"),
+            *self._arns.get_document_arns(
+                "plans", "decisions", "results", "verifications", "outcomes", "findings"
+            ),
             self._arns.revert_executions,
             self._arns.run_executions,
             self._arns.decide_executions,

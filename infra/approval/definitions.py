@@ -13,7 +13,6 @@ from typing import Any
 
 from driftwarden.core import errors
 from infra.approval.error_names import (
-    INVALID_REQUEST_ERRORS,
     NON_RETRYABLE_ERRORS,
     SERVICE_UNAVAILABLE,
     TRANSIENT_ERRORS,
@@ -57,8 +56,8 @@ class WorkflowTargets:
 def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that plans a revert and starts its run, or cancels a request."""
     return {
-        "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to cancel. "
-        "Nothing changes until the plan is approved.",
+        "Comment": "Start with {findings: [id], reason}, {stack, region, removals, reason} or "
+        "{cancel: planId, reason}. Nothing changes until the plan is approved.",
         "StartAt": "IsCancellation",
         "States": {
             "IsCancellation": build_choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
@@ -131,7 +130,7 @@ def build_run_definition(
 def build_decide_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that records the decision given as its execution input."""
     return {
-        "Comment": "Start with {planId, decision, resources?, removals?, reason}, as in the notification.",
+        "Comment": "Start with {planId, decision, reason}, as in the notification.",
         "StartAt": "RecordDecision",
         "States": {"RecordDecision": {**_build_decision_task(functions, "decide"), "End": True}},
     }
@@ -161,6 +160,8 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
     counts = ("resources", "removals", "refused")
     result_keys = (
         "outcome",
+        "stack",
+        "region",
         "source",
         "planId",
         "number",
@@ -184,10 +185,8 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
             ),
             "ResultPath": "$.plan",
             "Retry": [build_retrier(TRANSIENT_ERRORS, 2, 5)],
-            "Catch": [
-                build_catcher(INVALID_REQUEST_ERRORS, "Refused"),
-                build_catcher(["States.ALL"], "NotifyFailed"),
-            ],
+            # Approvers do not know of the request yet, so only the requester gets the error.
+            "Catch": [build_catcher(["States.ALL"], "Refused")],
             "Next": "CheckPlan",
         },
         "CheckPlan": {
@@ -207,8 +206,8 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                 "Input": {
                     "planId.$": "$.plan.planId",
                     "number.$": "$.plan.number",
-                    "stack.$": "$.stack",
-                    "region.$": "$.region",
+                    "stack.$": "$.plan.stack",
+                    "region.$": "$.plan.region",
                     "source.$": "$.plan.source",
                     "reason.$": "$.reason",
                     "requestedBy.$": "$.plan.requestedBy",

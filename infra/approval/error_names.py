@@ -12,8 +12,6 @@ def list_error_names(*classes: type[errors.DriftwardenError]) -> list[str]:
 SERVICE_UNAVAILABLE = errors.ServiceUnavailableError.__name__
 """Raised by a function when its own call to Step Functions fails."""
 TRANSIENT_ERRORS = [errors.PublishError.__name__, SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS]
-INVALID_REQUEST_ERRORS = list_error_names(errors.UsageError, errors.GateError)
-"""The request is malformed or the stack allows no reverts."""
 NON_RETRYABLE_ERRORS = list_error_names(
     errors.UnverifiedInvocationError,
     errors.GateError,

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 
 import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
 from constructs import Construct
 from pydantic.alias_generators import to_camel
 
@@ -15,7 +16,7 @@ from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
 from infra.iam.revert import describe_grants
-from infra.iam.scanner import get_state_bucket_name
+from infra.iam.scanner import ALERT_ACTIONS, get_chat_topic_arn, get_state_bucket_name
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
 
@@ -38,15 +39,9 @@ def configure_stacks(
         can_write: Whether the function locks stacks and assumes the revert role of other accounts.
     """
     function, defaults = handler.function, shared.defaults
-    settings = {
-        f"{watched.region}/{watched.ref.qualified_name}": _build_overrides(watched, defaults, can_write)
-        for watched in stacks
-    }
-    text = json.dumps(settings, separators=(",", ":"))
-    if len(text) > MAX_ENV_SETTINGS_CHARS:
-        function.add_layers(create_settings_layer(scope, f"SettingsOf{handler.node.id}", text))
-    else:
-        function.add_environment("REVERTIBLE_STACKS", text)
+    _add_settings(
+        scope, handler, [(watched, _build_overrides(watched, defaults, can_write)) for watched in stacks]
+    )
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
@@ -55,6 +50,28 @@ def configure_stacks(
         grant_control_read(handler.role, shared.control.bucket_arn, ANY_STACK)
         if can_write:
             grant_control_writes(handler.role, shared.control.bucket_arn)
+
+
+def configure_chat(
+    scope: Construct, handler: HandlerFunction, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
+) -> None:
+    """Let the function that notifies approvers send the requests of stacks with `chat` to the chat topic."""
+    if any(watched.chat for watched in stacks):
+        topic = get_chat_topic_arn(defaults)
+        handler.function.add_environment("CHAT_TOPIC_ARN", topic)
+        handler.role.add_to_policy(iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[topic]))
+        _add_settings(scope, handler, [(watched, {"chat": watched.chat}) for watched in stacks])
+
+
+def _add_settings(
+    scope: Construct, handler: HandlerFunction, overrides: Sequence[tuple[WatchedStack, Mapping[str, object]]]
+) -> None:
+    settings = {f"{watched.region}/{watched.ref.qualified_name}": values for watched, values in overrides}
+    text = json.dumps(settings, separators=(",", ":"))
+    if len(text) > MAX_ENV_SETTINGS_CHARS:
+        handler.function.add_layers(create_settings_layer(scope, f"SettingsOf{handler.node.id}", text))
+    else:
+        handler.function.add_environment("REVERTIBLE_STACKS", text)
 
 
 def _build_overrides(

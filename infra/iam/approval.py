@@ -119,6 +119,12 @@ def build_executor_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the executor to read approved plans and store results."""
     yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "snapshots"))
     yield _allow(["s3:PutObject"], arns.get_document_arns("results"))
+    # To check that a short plan id is unique. The keys contain no task token.
+    yield iam.PolicyStatement(
+        actions=["s3:ListBucket"],
+        resources=[arns.reports],
+        conditions={"StringLike": {"s3:prefix": ["approvals/*"]}},
+    )
     yield _allow_caller_lookup()
     yield from _allow_execution_verification(
         arns, arns.revert_executions, arns.run_executions, arns.decide_executions
@@ -240,6 +246,8 @@ def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     yield _allow(
         ["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes")
     )
+    # To show who made each edit. Finding histories contain no property values.
+    yield _allow(["s3:GetObject"], arns.get_document_arns("findings"))
     yield iam.PolicyStatement(
         actions=["s3:ListBucket"],
         resources=[arns.reports],

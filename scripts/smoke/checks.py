@@ -92,9 +92,9 @@ def run_checks(clients: Clients, names: RunNames, target: str, progress: Progres
     sample.edit()
     time.sleep(propagation_seconds)
     walkthrough.scan([sample.name], has_drift=True)
-    walkthrough.read_alert(sample.name, EDITED_VALUES)
+    findings = walkthrough.read_alert(sample.name, EDITED_VALUES)
 
-    plan_id = walkthrough.request_revert(sample.name)
+    plan_id = walkthrough.request_revert(*findings)
     _check_values(sample, EDITED_VALUES, "Before the approval", progress)
     walkthrough.approve(plan_id)
     walkthrough.retry(partial(_check_values, sample, deployed_values, "After the revert", progress))

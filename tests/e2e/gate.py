@@ -37,13 +37,14 @@ class GateDriver:
     notifications: list[Notification] = field(default_factory=list)
 
     def request(
-        self, stack: str, reason: str = "undo what was changed by hand", **fields: str
+        self, stack: str, reason: str = "undo what was changed by hand", **fields: Any
     ) -> dict[str, Any]:
-        """Start the `revert` state machine and return the finished execution."""
-        payload = {"stack": stack, "region": REGION, "reason": reason, **fields}
+        """Start the `revert` state machine and return the finished execution. Ids need no stack."""
+        target = {} if "findings" in fields else {"stack": stack, "region": REGION}
+        payload = {**target, "reason": reason, **fields}
         return self.wait_for_execution(self.start("RevertStateMachineArn", payload))
 
-    def open(self, stack: str, **fields: str) -> PendingRun:
+    def open(self, stack: str, **fields: Any) -> PendingRun:
         """Request a revert and wait for the approval request."""
         response = self.request(stack, **fields)
         output = json.loads(response["output"])
@@ -57,7 +58,7 @@ class GateDriver:
 
     def decide(self, run: PendingRun, decision: str, **overrides: Any) -> dict[str, Any]:
         """Start the `decide` state machine and return the finished execution."""
-        payload = {"planId": run.plan_id, "decision": decision, "reason": "reviewed", **overrides}
+        payload = {"planId": run.plan_id[:12], "decision": decision, "reason": "reviewed", **overrides}
         return self.wait_for_execution(self.start("DecideStateMachineArn", payload))
 
     def start(self, machine: str, payload: dict[str, Any], **overrides: Any) -> str:
@@ -184,6 +185,11 @@ class GateDriver:
         """Call the command line, in this process."""
         with self.emulator.as_environment():
             return invoke_cli_without_capsys(*arguments)
+
+    def list_finding_ids(self, stack: str, *logical_ids: str) -> list[str]:
+        """Return the ids that the CLI prints for the findings of some resources."""
+        lines = self.run_cli("drift", stack, "--strict", "--format", "jsonl").out.splitlines()
+        return [e["id"] for e in map(json.loads, lines) if "id" in e and e["logicalId"] in logical_ids]
 
     def list_drifted(self, stack: str) -> list[str]:
         """Return the logical ids that the CLI reports as drifted or deleted."""

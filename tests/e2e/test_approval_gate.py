@@ -72,14 +72,13 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
 def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriver) -> Scenario:
     refused: dict[str, dict[str, Any]] = {}
     _edit_ledger(emulator)
-    run = operators.open("Ledger")
-    reopened = operators.request("Ledger", reason="the same again")
-    refused["a resource of another stack"] = operators.decide(run, "approve", resources=["Invoices"])
-    elsewhere = {"logicalId": "Audit", "paths": ["KmsKeyId"]}
-    refused["a path that does not change"] = operators.decide(run, "approve", resources=[elsewhere])
-    refused["a removal of nothing"] = operators.decide(run, "approve", removals=["Currency"])
-    chosen = {"logicalId": "Audit", "paths": ["RetentionInDays"]}
-    operators.decide(run, "approve", resources=[chosen], removals=["Audit"])
+    findings = operators.list_finding_ids("Ledger", "Audit")
+    run = operators.open("Ledger", findings=findings)
+    reopened = operators.request("Ledger", reason="the same again", findings=findings)
+    refused["a selection"] = operators.decide(run, "approve", resources=["Currency"])
+    refused["a mistyped id"] = operators.request("Ledger", findings=[f"{findings[0][:13]}00000000"])
+    refused["a mistyped nested stack"] = operators.request("Ledger~Nothing")
+    operators.decide(run, "approve")
     subset = _wait_for_outcome(operators, run, "Ledger")
     tags = emulator.client("logs").list_tags_log_group(logGroupName="/ledger/audit")["tags"]
     refused["a second decision"] = operators.decide(run, "reject")
@@ -93,9 +92,9 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
 
     for edit in (edit for edit in EDITS if edit.logical_id in ("Worker", "Invoices")):
         edit.apply(emulator, samples.get_physical_id(edit.stack, edit.logical_id))
-    run = operators.open("Shop")
+    run = operators.open("Shop", findings=operators.list_finding_ids("Shop", "Invoices", "Worker"))
     _set_log_level(emulator, "trace")
-    operators.decide(run, "approve", resources=["Invoices", "Worker"], removals=["Invoices"])
+    operators.decide(run, "approve")
     moved = _wait_for_outcome(operators, run, "Shop")
     log_level = _get_variables(emulator)["LOG_LEVEL"]
 
@@ -113,8 +112,6 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
     # The pending run expires during the next steps.
     edit_archive(emulator)
     run = operators.open("Archive")
-    for name in REFUSALS:
-        refused[f"an approval of {name}"] = operators.decide(run, "approve", resources=[name])
     operators.decide(run, "approve")
     refusals = _wait_for_outcome(operators, run, "Archive")
 
@@ -212,13 +209,13 @@ def _get_statuses(ended: FinishedRun) -> dict[str, str]:
     return {result["logicalId"]: result["status"] for result in ended.outcome["results"]}
 
 
-def test_an_approval_of_one_resource_reverts_it_and_leaves_exactly_the_other(scenario: Scenario) -> None:
+def test_a_request_for_one_resource_reverts_it_and_leaves_exactly_the_other(scenario: Scenario) -> None:
     assert scenario.subset.states[-1] == "Reverted"
     assert _get_statuses(scenario.subset) == {"Audit": "reverted"}
     assert scenario.subset.drifted == ["Currency"]
 
 
-def test_undeclared_value_is_removed_when_its_removal_is_approved(scenario: Scenario) -> None:
+def test_undeclared_value_is_removed_when_its_removal_is_requested(scenario: Scenario) -> None:
     notification = scenario.operators.wait_for_notification("approvalRequested", scenario.subset.run)
     (offered,) = notification.body["removals"]
     assert (offered["logicalId"], offered["items"][0]["how"]) == ("Audit", "UntagResource")
@@ -227,21 +224,18 @@ def test_undeclared_value_is_removed_when_its_removal_is_approved(scenario: Scen
 
 def test_reverted_resource_is_verified(scenario: Scenario) -> None:
     (proof,) = scenario.subset.outcome["verification"]["resources"]
-    assert proof == {"logicalId": "Audit", "proof": "inSync", "reason": ""}
+    assert proof == {"logicalId": "Audit", "proof": "inSync", "reason": "", "stalePaths": []}
 
 
 def test_approval_request_has_changes_reason_expiry_and_decision_input(scenario: Scenario) -> None:
     notification = scenario.operators.wait_for_notification("approvalRequested", scenario.subset.run)
-    assert notification.subject.partition(" ")[2] == "[revert] Ledger us-east-1: 2 resources to approve"
+    assert notification.subject.partition(" ")[2] == "[revert] Ledger us-east-1: 1 resource to approve"
     changes = {r["logicalId"]: r["changes"] for r in notification.body["resources"]}
-    shortened = {"severity": "medium", "reason": "log retention was shortened"}
-    changed = {"severity": "medium", "reason": "behaviour may differ"}
-    assert changes == {
-        "Audit": [{"path": "RetentionInDays", "from": 30, "to": 365} | shortened],
-        "Currency": [{"path": "Value", "from": "USD", "to": "EUR"} | changed],
-    }
+    (change,) = changes.pop("Audit")
+    assert (change["from"], change["to"], change["drift"]) == (30, 365, "log retention was shortened")
+    assert changes == {}
     assert notification.body["reason"] == "undo what was changed by hand"
-    assert notification.body["decide"]["approve"]["planId"] == scenario.subset.run.plan_id
+    assert notification.body["decide"]["approve"]["planId"] == scenario.subset.run.plan_id[:12]
     assert notification.body["expiresAt"] > notification.body["requestedAt"]
 
 
@@ -252,9 +246,9 @@ def test_the_same_plan_is_not_opened_twice(scenario: Scenario) -> None:
 @pytest.mark.parametrize(
     ("decision", "message"),
     [
-        ("a resource of another stack", "the plan does not contain: Invoices"),
-        ("a path that does not change", "selects KmsKeyId of Audit, where there is nothing to revert"),
-        ("a removal of nothing", "does not contain: Currency"),
+        ("a selection", "not a decision: resources"),
+        ("a mistyped id", "The scan did not find"),
+        ("a mistyped nested stack", "Ledger~Nothing"),
         ("a second decision", "was already decided: approve"),
         ("an unknown plan", "No approval is pending"),
         ("a decision after the time", "expired at"),
@@ -279,11 +273,8 @@ def test_approval_request_explains_each_refusal(scenario: Scenario, name: str) -
     assert message in notified[name]["reason"]
 
 
-@pytest.mark.parametrize("name", REFUSALS)
-def test_refused_resource_cannot_be_approved(scenario: Scenario, name: str) -> None:
-    execution = scenario.refused_decisions[f"an approval of {name}"]
-    assert execution["status"] == "FAILED"
-    assert f"the plan cannot revert: {name}" in execution["cause"]
+def test_mistyped_request_sends_nothing_to_approvers(scenario: Scenario) -> None:
+    assert "failed" not in {notification.body["kind"] for notification in scenario.operators.notifications}
 
 
 def test_refusals_do_not_block_other_resources(scenario: Scenario) -> None:
@@ -293,9 +284,9 @@ def test_refusals_do_not_block_other_resources(scenario: Scenario) -> None:
     assert {"Receipts", "Reader", "Notices"} <= set(scenario.refusals.drifted)
 
 
-def test_tag_added_without_a_capture_is_offered_for_removal_but_kept(scenario: Scenario) -> None:
+def test_tag_added_without_a_capture_is_kept_without_removals(scenario: Scenario) -> None:
     notification = scenario.operators.wait_for_notification("approvalRequested", scenario.refusals.run)
-    assert "Journal" in {item["logicalId"] for item in notification.body["removals"]}
+    assert notification.body["removals"] == []
     assert "Journal" in scenario.refusals.drifted
 
 
@@ -405,11 +396,12 @@ def test_the_command_line_goes_through_the_same_gate(scenario: Scenario) -> None
     operators = scenario.operators
     (edit,) = (edit for edit in EDITS if edit.logical_id == "WebGroup")
     edit.apply(operators.emulator, scenario.samples.get_physical_id("Network", "WebGroup"))
-    requested = operators.run_cli("revert", "request", "Network", "--reason", "close ssh", "--json")
+    findings = operators.list_finding_ids("Network", "WebGroup")
+    requested = operators.run_cli("revert", "request", *findings, "--reason", "close ssh", "--json")
     plan_id = json.loads(requested.out)["planId"]
     deadline = time.monotonic() + APPROVAL_TIMEOUT_SECONDS
     while time.monotonic() < deadline:
-        done = operators.run_cli("revert", "approve", plan_id, "--reason", "yes", "--resource", "WebGroup")
+        done = operators.run_cli("revert", "approve", plan_id, "--reason", "yes")
         if done.status == 0:
             break
         assert "No approval is pending" in done.err, done.err
@@ -423,3 +415,8 @@ def test_the_command_line_goes_through_the_same_gate(scenario: Scenario) -> None
     shown = json.loads(operators.run_cli("revert", "show", plan_id, "--json").out)
     assert shown["outcome"]["ending"] == "reverted"
     assert shown["decision"]["decidedBy"].startswith("arn:aws:")
+    listed = {
+        entry["planId"]: entry["status"]
+        for entry in json.loads(operators.run_cli("revert", "list", "--json").out)
+    }
+    assert (listed[plan_id], listed[scenario.moved.run.plan_id]) == ("reverted", "partiallyReverted")

@@ -75,8 +75,8 @@ def test_drift_is_reported_and_reverted_after_approval(gate: GateDriver) -> None
     assert (before["summary"]["drifted"], before["summary"]["notCompared"], before["problems"]) == (3, 0, [])
     assert MEMBER in gate.deployment.wait_for_alerts({"Shop"})["Shop"].raw
 
-    run = gate.open("Shop")
-    gate.decide(run, "approve", removals="all")
+    run = gate.open("Shop", removals=True)
+    gate.decide(run, "approve")
 
     assert gate.wait_for_execution(run.execution)["status"] == "SUCCEEDED"
     after = gate.deployment.scan("Shop")["summary"]

@@ -24,7 +24,7 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from infra.approval.error_names import INVALID_REQUEST_ERRORS, NON_RETRYABLE_ERRORS, SERVICE_UNAVAILABLE
+from infra.approval.error_names import NON_RETRYABLE_ERRORS, SERVICE_UNAVAILABLE
 from infra.config.models import load_config
 from infra.shared.asl import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment
@@ -483,7 +483,7 @@ class TestStateMachines:
             for state in definition["States"].values():
                 for item in (*state.get("Retry", []), *state.get("Catch", [])):
                     assert set(item["ErrorEquals"]) <= own_errors | aws_errors
-        assert {*NON_RETRYABLE_ERRORS, *INVALID_REQUEST_ERRORS, SERVICE_UNAVAILABLE} <= own_errors
+        assert {*NON_RETRYABLE_ERRORS, SERVICE_UNAVAILABLE} <= own_errors
 
 
 class TestAuditRecords:
@@ -648,12 +648,19 @@ class TestConfiguration:
         own = [{"Name": "deployment", "Value": "Driftwarden"}]
         assert dimensions["ApprovalsWanted"] == dimensions["CallsRefused"] == own
 
-    def test_approval_and_outcome_subscriptions(
+    def test_approval_and_outcome_subscriptions_and_chat(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         setting = 'outcome_subscriptions = ["ops@example.com", "dev@example.com"]'
         text = f'[defaults]\nalert_subscriptions = ["ops@example.com"]\n{setting}\n{SHOP}revert = true\n'
-        assembly = synthesize(write_config(text), tmp_path / "out")
+        assembly = synthesize(write_config(f"{text}chat = true\n"), tmp_path / "out")
+        functions = assembly.find_resources("AWS::Lambda::Function")
+        (variables,) = (f["Environment"]["Variables"] for k, f in functions.items() if "GateRequester" in k)
+        assert list(json.loads(variables["REVERTIBLE_STACKS"]).values()) == [{"chat": True}]
+        allowed = assembly.get_allow_statements("GateRequester")
+        assert "sns:Publish" in collect_actions(
+            [s for s in allowed if s["Resource"] == variables["CHAT_TOPIC_ARN"]]
+        )
         subscribed = assembly.find_resources("AWS::SNS::Subscription")
         (requester,) = (s for s in subscribed.values() if s["Endpoint"] == "dev@example.com")
         assert requester["FilterPolicy"]["kind"] == [
@@ -662,6 +669,7 @@ class TestConfiguration:
         ]
         assert [key[:4] for key, s in subscribed.items() if s["Endpoint"] == "ops@example.com"] == [
             "Aler",
+            "Alar",
             "Gate",
         ]
 

@@ -8,15 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import NotInPlan
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.approval.selection import (
-    ApprovedSelection,
-    parse_selection,
-    resolve_selection,
-    select_paths,
-)
-from driftwarden.remediation.plan_models import PlanContent, PlanItem
+from driftwarden.remediation.approval.scope import limit_plan
+from driftwarden.remediation.plan_models import PlanContent, PlanItem, PlanScope
 from driftwarden.remediation.risks import list_plan_warnings
 from driftwarden.remediation.text import render_revert_plan
 from driftwarden.scan.stack import ScanSettings
@@ -172,27 +166,15 @@ def test_item_in_use_is_removed_only_by_path(sandbox: Sandbox, case: str, observ
     assert list_items(sandbox.plan()) == {}
 
 
-def test_approval_selects_a_safeguarded_item_only_by_its_own_path(sandbox: Sandbox) -> None:
+def test_request_for_a_stack_leaves_safeguarded_items_out_of_the_plan(sandbox: Sandbox) -> None:
     deploy_role(sandbox)
     tag_role(sandbox, "ManagedBy")
     tag_role(sandbox, "plain")
     add_records(sandbox)
-    plan = sandbox.plan()
-
-    def approve(**selection: Any) -> Any:
-        return select_paths(plan, *resolve_selection(plan, ApprovedSelection(**selection)))[1]
-
-    assert (
-        approve(removals="all")
-        == approve(removals=parse_selection(["Role:Tags"]))
-        == {"Role": ["Tags.plain"]}
-    )
-    assert approve(resources=parse_selection(["Role:Tags.ManagedBy"])) == {"Role": ["Tags.ManagedBy"]}
-    assert approve(removals=parse_selection(["Role", "Role:Tags.ManagedBy"])) == {
-        "Role": ["Tags.ManagedBy", "Tags.plain"]
-    }
-    with pytest.raises(NotInPlan, match="own path"):
-        approve(removals=["Zone"])
+    plan = limit_plan(sandbox.plan(), PlanScope(removals=True))
+    assert [(name, item.path) for name, item in plan.list_items()] == [("Role", "Tags.plain")]
+    assert {entry.logical_id for entry in plan.refused} == {"Role", "Zone"}
+    assert {risk.path for risk in plan.risks} <= {"Tags.plain"}
 
 
 def test_attachments_are_kept_while_another_stack_is_deployed(sandbox: Sandbox) -> None:

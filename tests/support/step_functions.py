@@ -69,6 +69,10 @@ class FakeStepFunctions:
         """Return the response to an API call, or None if the operation is not faked."""
         if operation == "SendTaskSuccess":
             return self._send_task_success(arguments["taskToken"], json.loads(arguments["output"]))
+        if operation == "ListExecutions":
+            wanted = {"stateMachineArn": arguments["stateMachineArn"]}
+            wanted |= {"status": arguments["statusFilter"]} if "statusFilter" in arguments else {}
+            return {"executions": [e for e in self.executions.values() if wanted.items() <= e.items()]}
         if operation not in ("DescribeExecution", "GetExecutionHistory"):
             return None
         description = self.executions.get(arguments["executionArn"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -10,6 +11,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import deployment_options
 from driftwarden.core.advice import format_cli_command
+from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import SourceKind
 from driftwarden.secrets import Redactor
 
@@ -29,7 +32,8 @@ def revert() -> None:
 
 
 @revert.command()
-@click.argument("stack")
+@click.argument("names", nargs=-1, required=True, metavar="ID...|STACK")
+@click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove its undeclared values.")
 @click.option("--stack-region", metavar="REGION", help="The stack's region; the deployment's by default.")
 @click.option(
     "--source",
@@ -39,23 +43,36 @@ def revert() -> None:
 @reason_option
 @deployment_options
 @click.pass_obj
-def request(
-    redactor: Redactor, /, *, stack: str, stack_region: str | None, reason: str, **options: Any
-) -> int:
-    """Request a revert of a stack. Nothing changes until it is approved."""
+def request(redactor: Redactor, /, *, names: tuple[str, ...], reason: str, **options: Any) -> int:
+    """Request a revert of findings, or of a whole stack. Nothing changes until it is approved."""
+    from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH
+
+    given = {
+        "region": options["stack_region"],
+        "source": options["source"],
+        "removals": options["remove_undeclared"],
+    }
+    selection = {name: value for name, value in given.items() if value}
+    has_ids = all(map(is_finding_id, names))
+    if selection if has_ids else len(names) > 1:
+        raise click.UsageError(
+            "Name either finding ids, or one stack. Only a stack takes --stack-region, --source and "
+            "--remove-undeclared."
+        )
     client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
-    response = client.request(stack, stack_region or client.clients.region, reason, options["source"])
+    target = {"findings": names} if has_ids else {"stack": names[0], "region": client.clients.region}
+    response = client.request(target | selection, reason)
     if out.json:
         out.print_json(response)
         return 0
-    outcome, plan_id = response["outcome"], response["planId"]
+    outcome, plan_id = response["outcome"], response["planId"][:SHORT_ID_LENGTH]
     if outcome == "nothingToRevert":
         out.print_line("Nothing to revert: all recorded values match AWS.")
     elif outcome == "alreadyOpen":
         out.print_line(f"The same plan is already awaiting approval: {plan_id}")
     else:
-        counts = f"{response['resources']} resources to revert, {response['removals']} with undeclared values"
-        out.print_line(f"Plan {plan_id} is awaiting approval ({counts}).")
+        counts = f"{response['resources']} resources to revert, {response['removals']} with values to remove"
+        out.print_line(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} refused).")
     out.print_line(f"Review it: {_format_show_command(plan_id, options)}")
     return 0
 
@@ -73,76 +90,48 @@ def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     if out.json:
         out.print_json(serialize_plan_record(plan_status))
     else:
-        for line in render_plan_record(plan_status, options["deployment"]):
+        for line in render_plan_record(plan_status):
             out.print_line(line)
+    return 0
+
+
+@revert.command(name="list")
+@deployment_options
+@click.pass_obj
+def list_requests(redactor: Redactor, /, **options: Any) -> int:
+    """List the open requests and the 50 most recent ones."""
+    from driftwarden.remediation.approval.record_text import render_requests
+
+    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
+    requests = client.list_requests()
+    if out.json:
+        out.print_json([request.to_dict() for request in requests])
+    else:
+        out.print_lines(map(StyledLine, render_requests(requests)))
     return 0
 
 
 @revert.command()
 @click.argument("plan_id")
-@click.option(
-    "--resource",
-    "resources",
-    multiple=True,
-    metavar="LOGICAL_ID[:PATH]",
-    help="Approve only this resource or property path; may be repeated.",
-)
-@click.option(
-    "--remove",
-    "removals",
-    multiple=True,
-    metavar="LOGICAL_ID[:PATH]",
-    help="Remove the undeclared values of this resource or path; may be repeated.",
-)
-@click.option(
-    "--remove-all", is_flag=True, help="Remove all undeclared values, except those that may be in use."
-)
-@click.option("--only-removals", is_flag=True, help="Approve the removals only; revert nothing.")
-@click.option("--digest", help="Repeat the plan id; required if the notification omitted warnings.")
 @reason_option
 @deployment_options
 @click.pass_obj
-def approve(
-    redactor: Redactor,
-    /,
-    *,
-    plan_id: str,
-    resources: tuple[str, ...],
-    removals: tuple[str, ...],
-    remove_all: bool,
-    only_removals: bool,
-    digest: str | None,
-    reason: str,
-    **options: Any,
-) -> int:
-    """Approve all or part of a plan. An undeclared value is removed only if you select it."""
-    from driftwarden.remediation.approval.selection import ALL, parse_selection
+def approve(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
+    """Print a plan and approve all of it. In a terminal, ask first."""
+    from driftwarden.remediation.approval.record_text import render_plan_record
 
-    if remove_all and removals:
-        raise click.UsageError("--remove-all cannot be combined with --remove.")
-    if only_removals and resources:
-        raise click.UsageError("--only-removals cannot be combined with --resource.")
-    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
-    client = _create_approval_client(options)
-    prefix, plan_id = plan_id, client.expand_plan_id(plan_id)
-    response = client.decide(
-        plan_id,
-        "approve",
-        reason=reason,
-        resources=parse_selection(resources) if resources or only_removals else None,
-        removals=ALL if remove_all else parse_selection(removals),
-        digest=plan_id if digest == prefix else digest,
-    )
+    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
+    record = client.get_plan_record(plan_id)
+    out.print_lines(map(StyledLine, render_plan_record(record)))
+    if sys.stdin.isatty() and not out.confirm("Approve this plan?"):
+        out.print_line("No decision was sent.")
+        return 1
+    response = client.decide(record.plan.plan_id, "approve", reason=reason)
     if out.json:
         out.print_json(response)
     else:
-        counts = f"{response['resources']} resources to revert, {response['removals']} with values to remove"
-        pending_note = (
-            f" {response['missing']} more matching approval(s) needed." if response["missing"] else ""
-        )
-        out.print_line(
-            f"Approved: {counts}.{pending_note} Follow it: {_format_show_command(plan_id, options)}"
-        )
+        pending = f" {response['missing']} more approval(s) needed." if response["missing"] else ""
+        out.print_line(f"Approved.{pending} Follow it: {_format_show_command(plan_id, options)}")
     return 0
 
 

@@ -125,10 +125,6 @@ class PlanMismatch(GateError):
     """A stored plan does not match its id or belongs to a different stack."""
 
 
-class NotInPlan(GateError):
-    """A decision names a resource that the plan does not revert."""
-
-
 class AlreadyDecided(GateError):
     """The plan has already been approved or rejected."""
 

@@ -12,11 +12,12 @@ from typing import Any, NamedTuple, Self, TypeVar
 
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, SeverityLevel, SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import ABSENT, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
@@ -295,6 +296,18 @@ class PlanRisk(ExtensibleModel):
     reason: str
 
 
+class PlanScope(ExtensibleModel):
+    """What a requester selected.
+
+    Attributes:
+        paths: The paths of the requested findings by logical id. Empty for the whole stack.
+        removals: Whether a request for the whole stack includes its undeclared values.
+    """
+
+    paths: dict[str, tuple[str, ...]] = Field(default={})
+    removals: bool = False
+
+
 class PlanContent(ExtensibleModel):
     """The content that an approval covers. Its SHA-256 is the plan id."""
 
@@ -309,7 +322,18 @@ class PlanContent(ExtensibleModel):
     risks: tuple[PlanRisk, ...] = Field(default=())
     severity: SeverityLevel | None = None
     """The highest severity of the risks and of the drift on the planned resources."""
+    scope: PlanScope | None = None
+    """Set by the gate, which applies every change and removal. Version 0.2.0 let approvers select some."""
     _order: tuple[str, ...] = PrivateAttr(default=())
+
+    def get_finding_id(self, logical_id: str, path: str) -> str:
+        """Return the id of the finding that an item undoes."""
+        return compute_finding_id(StackId.from_ref(self.ref, self.account), logical_id, path)
+
+    def list_items(self) -> list[tuple[str, PlanItem]]:
+        """Return each change and removal with its logical id."""
+        items: list[tuple[str, PlanItem]] = [(s.logical_id, i) for s in self.resources for i in s.changes]
+        return items + [(entry.logical_id, item) for entry in self.removals for item in entry.items]
 
     def set_order(self, names: Iterable[str]) -> Self:
         """Set the execution order of the logical ids and return this plan."""

@@ -19,6 +19,7 @@ class RemainingDrift(ExtensibleModel):
     severity: SeverityLevel
     reason: str
     live: str
+    id: str = ""
 
     @property
     def description(self) -> str:
@@ -31,6 +32,7 @@ def list_remaining_drift(findings: Iterable[Finding]) -> list[RemainingDrift]:
     """Return the findings that are not suppressed, most severe first."""
     entries = (
         RemainingDrift(
+            id=finding.id,
             logical_id=finding.logical_id,
             path=format_path(finding.path),
             severity=finding.severity.level,

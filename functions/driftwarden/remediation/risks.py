@@ -11,7 +11,7 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SeverityLevel
 from driftwarden.remediation.plan_models import (
     PlanContent,
-    PlanItem,
+    PlannedChange,
     PlanRisk,
 )
 
@@ -68,8 +68,7 @@ def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tupl
 
 def _list_follow_ups(plan: PlanContent, *, removals: bool) -> Iterator[tuple[str, str]]:
     """Yield each step once, because many resources can need the same deployment."""
-    items: list[tuple[str, PlanItem]] = [(s.logical_id, item) for s in plan.resources for item in s.changes]
-    items += ((entry.logical_id, item) for entry in plan.removals for item in entry.items if removals)
+    items = [(name, item) for name, item in plan.list_items() if removals or isinstance(item, PlannedChange)]
     names: defaultdict[str, dict[str, None]] = defaultdict(dict)
     for name, item in items:
         for step in item.follow_ups:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+import json
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -24,6 +25,7 @@ from driftwarden.secrets import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100
+_REASON: Final = "undo drift"
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,23 +73,23 @@ class StackCommands:
         """Return the step that lists the stack's tracked findings."""
         return NextStep("To list the open findings", self._format("history"))
 
-    def iter_remediation_steps(
-        self, findings: Sequence[Finding], gate_steps: Iterable[NextStep] = ()
-    ) -> Iterator[NextStep]:
+    def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
         """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
 
         Args:
             findings: Unsuppressed findings, most important first.
-            gate_steps: How to request a revert. Included only if something can be reverted.
         """
         changes = [item for item in findings if item.path or item.revertible]
         yield from _iter_deletion_steps(
             self.ref, [item.resource_type for item in findings if item not in changes]
         )
-        if any(item.revertible for item in changes):
-            yield from gate_steps
         for finding in changes[:MAX_ADVISED_FINDINGS]:
             yield from self._iter_finding_steps(finding)
+        if self.gate and (first := next((item for item in changes if item.revertible), None)):
+            yield NextStep(
+                f"To request the revert of {first.id} without the CLI, start the `revert` state machine with",
+                json.dumps({"findings": [first.id], "reason": _REASON}),
+            )
         if len(changes) > MAX_ADVISED_FINDINGS:
             yield NextStep(
                 "For the commands of the other findings, open the HTML report or create one",
@@ -97,6 +99,9 @@ class StackCommands:
     def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
         location = format_location(finding)
         name = shorten(location, _MAX_LOCATION_LENGTH)
+        if finding.revertible and self.gate:
+            command = format_cli_command(self.gate, "revert", "request", finding.id, "--reason", _REASON)
+            yield NextStep(f"To ask an approver to undo {name}", command)
         if finding.revertible:
             yield NextStep(
                 f"To undo {name} (shows a plan and asks first)",

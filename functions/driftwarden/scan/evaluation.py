@@ -130,11 +130,14 @@ class StackEvaluator:
         custom = "" if difference.is_expected else self._custom_resources.describe(record)
         for note in filter(None, (describe_ownership(difference), custom)):
             severity = replace(severity, reason=f"{severity.reason}; {note}")
-        difference = self._rules.apply(result, difference, severity)
-        is_selected = not difference.path or self._only.covers(record.logical_id, difference.printed_path)
-        if difference.suppression or is_selected:
-            return difference
-        return replace(difference, suppression=_NOT_SELECTED)
+        return apply_selection(self._only, record.logical_id, self._rules.apply(result, difference, severity))
+
+
+def apply_selection(only: ResourceSelector, logical_id: str, difference: Difference) -> Difference:
+    """Suppress a difference that is not selected. A deleted resource is always reported."""
+    if difference.suppression or not difference.path or only.covers(logical_id, difference.printed_path):
+        return difference
+    return replace(difference, suppression=_NOT_SELECTED)
 
 
 def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:

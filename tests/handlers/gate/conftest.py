@@ -18,6 +18,8 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import StackId
 from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
@@ -32,6 +34,11 @@ from tests.support.step_functions import (
 
 LOCK = "cdkd/Shop/us-east-1/lock.json"
 WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
+
+
+def get_id(logical_id: str, path: str = "VisibilityTimeout", stack: str = "Shop") -> str:
+    """Return the id of a finding in a cdkd stack."""
+    return compute_finding_id(StackId(ACCOUNT, "us-east-1", stack), logical_id, path)
 
 
 class ApiCallRecorder:
@@ -197,8 +204,8 @@ class GateHarness:
 
     def plan(self, **request: Any) -> dict[str, Any]:
         """Invoke the planner, open a run if approval is needed, and return the planner's response."""
-        execution_input = {"stack": "Shop", "region": "us-east-1", "reason": "undo", **request}
-        execution = self.request(execution_input)
+        target = {} if "findings" in request else {"stack": "Shop", "region": "us-east-1"}
+        execution = self.request({**target, "reason": "undo", **request})
         response: dict[str, Any] = self.call(plan_revert.handler, {"step": "plan", "execution": execution})
         if response["outcome"] == "planned":
             self._open(execution, response)
@@ -207,7 +214,7 @@ class GateHarness:
     def run(self, plan: dict[str, Any]) -> dict[str, Any]:
         """Return the input of a plan's run."""
         run_fields = {name: plan[name] for name in ("planId", "number", "source", "requestedBy", "review")}
-        return {"stack": "Shop", "region": "us-east-1", "reason": "undo", **run_fields}
+        return {"stack": plan["stack"], "region": plan["region"], "reason": "undo", **run_fields}
 
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""
@@ -236,7 +243,12 @@ class GateHarness:
     def decide(
         self, plan: dict[str, Any], decision: str = "approve", *, by: str = "d-1", **extra: Any
     ) -> Any:
-        execution_input = {"planId": plan["planId"], "decision": decision, "reason": "looked at it", **extra}
+        execution_input = {
+            "planId": plan["planId"][:12],
+            "decision": decision,
+            "reason": "looked at it",
+            **extra,
+        }
         execution = self.states.start(f"{DECIDE}:{by}", execution_input)
         return self.call(record_decision.handler, {"step": "decide", "execution": execution})
 
@@ -296,10 +308,10 @@ class GateHarness:
         return self.call(module, {"step": step, "execution": execution})
 
     def approved(self, *resources: str) -> dict[str, Any]:
-        """Create and approve a plan."""
-        plan = self.plan()
+        """Request and approve a revert of the stack, or of the visibility timeout of some queues."""
+        plan = self.plan(findings=list(map(get_id, resources))) if resources else self.plan()
         self.request_approval(plan)
-        self.decide(plan, resources=list(resources) or None)
+        self.decide(plan)
         self.harness.alerts()
         return plan
 
@@ -361,16 +373,16 @@ def get_tags(gate: Any, name: str) -> dict[str, str]:
     return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
 
 
-def open_request(gate: Any) -> dict[str, Any]:
-    plan: dict[str, Any] = gate.plan()
+def open_request(gate: Any, **request: Any) -> dict[str, Any]:
+    plan: dict[str, Any] = gate.plan(**request)
     gate.request_approval(plan)
     return plan
 
 
-def approve_and_execute(gate: Any, **decision: Any) -> dict[str, Any]:
+def approve_and_execute(gate: Any, **request: Any) -> dict[str, Any]:
     """Run an approval to completion. Return the run status and each resource's status."""
-    plan = open_request(gate)
-    gate.decide(plan, **decision)
+    plan = open_request(gate, **request)
+    gate.decide(plan)
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)

@@ -18,7 +18,7 @@ import request_approval.handler
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from record_decision.inputs import CancellationInput, DecisionInput
 from runtime.function import ScannerEnvironment
-from runtime.gate import RevertRequest, parse_input
+from runtime.gate import FindingsRequest, RevertRequest, parse_input
 from runtime.scan_event import ScanEvent, extract_stack_ref, parse_event
 
 SCAN: dict[str, Any] = {
@@ -90,7 +90,7 @@ def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
 
 @settings(max_examples=60, deadline=None)
 @given(
-    st.sampled_from([RevertRequest, DecisionInput, CancellationInput]),
+    st.sampled_from([RevertRequest, FindingsRequest, DecisionInput, CancellationInput]),
     mutate_event(
         {"stack": "Shop", "region": "us-east-1", "reason": "r", "planId": "p", "decision": "approve"}
     ),

@@ -114,9 +114,9 @@ class TestDirectExecutorInvocation:
         assert receive_notification_kinds(gate) == ["callRefused"]
 
     def test_widened_decision_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         (recorded,) = gate.list_documents("decisions")
-        forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "resources": ["Orders", "Returns"]})
+        forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "removals": ["Orders"]})
         with pytest.raises(UnverifiedInvocationError, match="does not match the one that the run received"):
             gate.execute(plan)
         assert is_unmodified(gate)
@@ -210,6 +210,33 @@ class TestDirectExecutorInvocation:
         assert is_unmodified(gate)
 
 
+class TestShortPlanIds:
+    def announce_twin(self, gate: Any, plan: dict[str, Any]) -> None:
+        """Store what a request leaves behind if its plan was crafted to have the same short id."""
+        (approval,) = gate.list_documents("approvals")
+        twin = plan["planId"][:12].ljust(64, "0")
+        forge(gate, f"approvals/{twin}/1-x.json", {**approval, "planId": twin})
+
+    def test_shared_short_id_is_refused(self, gate: Any, plan: dict[str, Any]) -> None:
+        self.announce_twin(gate, plan)
+        with pytest.raises(UnknownPlan, match="Several plan ids"):
+            gate.decide(plan)
+        assert gate.calls.tokens == []
+        gate.decide(plan, by="d-2", planId=plan["planId"])
+        assert gate.execute(plan) == {"results": {"reverted": 2}}
+
+    def test_executor_checks_the_short_id_itself(self, gate: Any, plan: dict[str, Any]) -> None:
+        gate.decide(plan)
+        self.announce_twin(gate, plan)
+        with pytest.raises(UnknownPlan, match="Several plan ids"):
+            gate.execute(plan)
+        assert is_unmodified(gate)
+
+    def test_shorter_prefix_is_refused(self, gate: Any, plan: dict[str, Any]) -> None:
+        with pytest.raises(UsageError, match="not a decision: planId"):
+            gate.decide(plan, planId=plan["planId"][:11])
+
+
 class TestStaleDecisions:
     def test_after_the_run_was_stopped_nothing_is_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
@@ -227,7 +254,7 @@ class TestStaleDecisions:
 
     def test_decided_run_number_is_not_reused(self, gate: Any, plan: dict[str, Any]) -> None:
         """Stored decisions outlive the 90-day execution history."""
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         del gate.states.executions[f"{RUN}:{plan['name']}"]
         assert gate.plan()["number"] == 2
 
@@ -335,7 +362,7 @@ class TestAuditIntegrity:
         ]
 
     def test_decision_overwritten_after_execution_fails_run(self, gate: Any, plan: dict[str, Any]) -> None:
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         gate.execute(plan)
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "decidedBy": "the boss"})

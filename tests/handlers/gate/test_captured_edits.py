@@ -21,5 +21,5 @@ def test_gate_reverts_a_mismatch_and_removes_an_absorbed_value(gate: Any) -> Non
     gate.drift("Orders")
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"by": "hand"})
     capture(gate, VisibilityTimeout=120, Tags=[{"Key": "by", "Value": "hand"}])
-    assert approve_and_execute(gate, resources=["Orders"], removals=["Orders"])["ending"] == "reverted"
+    assert approve_and_execute(gate, removals=True)["ending"] == "reverted"
     assert (gate.live("Orders"), get_tags(gate, "Orders")) == (30, {})

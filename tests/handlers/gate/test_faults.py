@@ -69,18 +69,18 @@ class TestDecision:
     def test_a_second_decision_is_refused_and_the_first_one_stands(
         self, gate: Any, plan: dict[str, Any]
     ) -> None:
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         with pytest.raises(AlreadyDecided, match=r"approve at .* That decision stands"):
             gate.decide(plan, "reject", by="d-2")
         assert gate.calls.tokens == ["token-1"]
-        assert [d["resources"] for d in gate.list_documents("decisions")] == [["Orders"]]
+        assert [d["decision"] for d in gate.list_documents("decisions")] == ["approve"]
 
     def test_only_one_concurrent_decision_wins(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from driftwarden.remediation.approval.audit_store import AuditStore
 
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         real, stale_reads = AuditStore.get_decision, [True]
 
         def read_stale_decision(self: AuditStore, plan_id: str, number: int) -> Any:
@@ -95,9 +95,9 @@ class TestDecision:
     def test_failed_delivery_is_retried(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.calls.fail("SendTaskSuccess")
         with pytest.raises(PublishError, match="The decision is stored"):
-            gate.decide(plan, resources=["Orders"])
+            gate.decide(plan)
         gate.calls.recover()
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
         assert len(gate.list_documents("decisions")) == 1
 

@@ -15,12 +15,14 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core import errors
-from tests.handlers.gate.conftest import get_tags
+from tests.handlers.gate.conftest import get_id, get_tags
 from tests.handlers.gate.interpreter import Interpreter, build_machine_arn
 
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}
 PLANNED = {
     "outcome": "planned",
+    "stack": "Shop",
+    "region": "us-east-1",
     "source": "cdkd",
     "planId": "p" * 64,
     "number": 1,
@@ -104,7 +106,14 @@ class TestRequests:
         _, states = script.request()
         assert states[-1] == "AlreadyOpen"
 
-    @pytest.mark.parametrize("error", [errors.UsageError("no stack"), errors.GateError("allows no reverts")])
+    @pytest.mark.parametrize(
+        "error",
+        [
+            errors.UsageError("no stack"),
+            errors.GateError("allows no reverts"),
+            errors.StateNotFound("mistyped"),
+        ],
+    )
     def test_invalid_request_fails_without_notification(
         self, script: ScriptedFunctions, error: Exception
     ) -> None:
@@ -113,12 +122,6 @@ class TestRequests:
         assert (ended["status"], ended["error"], states[-1]) == ("FAILED", type(error).__name__, "Refused")
         assert str(error) in ended["cause"]
         assert "notifyOutcome" not in script.interpreter.calls
-
-    def test_other_failure_is_published(self, script: ScriptedFunctions) -> None:
-        script.responses["plan"] = [errors.StateUnreadable("the state is broken")]
-        ended, states = script.request()
-        assert states[-2:] == ["NotifyFailed", "Failed"]
-        assert ended["error"] == "StateUnreadable"
 
     @pytest.mark.parametrize(
         ("outcome", "status", "last"),
@@ -293,19 +296,18 @@ class TestWithRealHandlers:
         yield gate, interpreter
         interpreter.stop()
 
-    def open_run(self, interpreter: Interpreter) -> tuple[dict[str, Any], str]:
-        output = json.loads(interpreter.wait_for_end(interpreter.start("revert", REQUEST))["output"])
+    def open_run(self, interpreter: Interpreter, request: Any = REQUEST) -> tuple[dict[str, Any], str]:
+        output = json.loads(interpreter.wait_for_end(interpreter.start("revert", request))["output"])
         interpreter.wait_until(lambda: "requestApproval" in interpreter.calls)
         return output["plan"], output["run"]["ExecutionArn"]
 
     def test_approved_resource_is_reverted(self, interpreted_gate: tuple[Any, Interpreter]) -> None:
         gate, interpreter = interpreted_gate
-        plan, run = self.open_run(interpreter)
+        plan, run = self.open_run(interpreter, {"findings": [get_id("Orders")], "reason": "undo it"})
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         payload = {
-            "planId": plan["planId"],
+            "planId": plan["planId"][:12],
             "decision": "approve",
-            "resources": ["Orders"],
             "reason": "looked",
         }
         assert interpreter.wait_for_end(interpreter.start("decide", payload))["status"] == "SUCCEEDED"
@@ -322,7 +324,7 @@ class TestWithRealHandlers:
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
         change = {"path": "VisibilityTimeout", "from": 120, "to": 30}
-        rating = {"severity": "medium", "reason": "behaviour may differ"}
+        rating = {"id": get_id("Orders"), "severity": "medium", "drift": "behaviour may differ"}
         assert review["resources"][0]["changes"] == [change | rating]
         interpreter.start("decide", review["decisions"]["approve"])
         assert interpreter.wait_for_end(run)["status"] == "SUCCEEDED"

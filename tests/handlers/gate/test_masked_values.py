@@ -24,7 +24,7 @@ def set_secret(gate: Any, value: str) -> None:
 
 
 def approve(gate: Any, plan: dict[str, Any], **decision: Any) -> dict[str, int]:
-    gate.decide(plan, removals="all" if plan["removals"] else [], **decision)
+    gate.decide(plan, **decision)
     return dict(gate.execute(plan)["results"])
 
 
@@ -57,7 +57,7 @@ def test_changed_masked_value_needs_a_new_request(edited: Any) -> None:
 
 def test_changed_masked_value_is_not_removed(gate: Any) -> None:
     set_secret(gate, FIRST)
-    plan = open_request(gate)
+    plan = open_request(gate, removals=True)
     set_secret(gate, SECOND)
     assert approve(gate, plan) == {"changedSincePlanned": 1}
     assert get_tags(gate, "Orders") == {"API_KEY": SECOND}

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, GateError
+from tests.handlers.gate.conftest import get_id
 
 EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}
 NESTED = "Shop~Data~Queues"
@@ -68,6 +69,11 @@ def test_request_for_a_clean_parent_gives_a_working_input(nested: Any, can_list:
     (request,) = re.findall(r"\{.*?\}", nested.plan()["why"])
     nested.calls.recover()
     assert nested.plan(**json.loads(request))["resources"] == 1
+
+
+def test_id_alone_finds_a_nested_stack(nested: Any) -> None:
+    plan = nested.plan(findings=[get_id("Orders", stack=NESTED)])
+    assert (plan["stack"], plan["resources"]) == (NESTED, 1)
 
 
 def test_unrevertible_parent_names_its_nested_stacks(nested: Any) -> None:

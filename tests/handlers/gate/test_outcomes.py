@@ -25,12 +25,12 @@ def add_public_policy(gate: Any) -> None:
     )
 
 
-def run_revert(gate: Any, decision: str) -> tuple[str, dict[str, Any]]:
-    """Paste one of the offered decisions. Return the subject and body of the outcome notification."""
+def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
+    """Paste the offered approval. Return the subject and body of the outcome notification."""
     gate.drift("Orders")
-    plan = gate.plan()
+    plan = gate.plan(**request)
     gate.request_approval(plan)
-    gate.decide(plan, **plan["review"]["decisions"][decision])
+    gate.decide(plan, **plan["review"]["decisions"]["approve"])
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
@@ -40,16 +40,16 @@ def run_revert(gate: Any, decision: str) -> tuple[str, dict[str, Any]]:
 
 def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     add_public_policy(gate)
-    subject, outcome = run_revert(gate, "approve")
+    subject, outcome = run_revert(gate)
     assert subject == "CRITICAL [revert] Shop us-east-1: reverted, 1 still drifted"
     assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
         ("Returns", "critical")
     ]
 
 
-def test_one_input_approves_all_reverts_and_removals(gate: Any) -> None:
+def test_request_with_removals_leaves_no_drift(gate: Any) -> None:
     add_public_policy(gate)
-    _, outcome = run_revert(gate, "approveAll")
+    _, outcome = run_revert(gate, removals=True)
     assert (outcome["kind"], outcome["stillDrifted"], len(outcome["results"])) == ("reverted", [], 2)
 
 
@@ -62,11 +62,11 @@ def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effect)
     monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
-    _, outcome = run_revert(gate, "approve")
+    _, outcome = run_revert(gate)
     assert "outside the plan: DelaySeconds" in outcome["results"][0]["reason"]
 
 
-def test_truncated_review_keeps_risks_first_and_requires_the_digest(
+def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
     gate: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(review, "MAX_LIST_BYTES", 200)
@@ -77,11 +77,8 @@ def test_truncated_review_keeps_risks_first_and_requires_the_digest(
     assert plan["review"]["omitted"] == {"warnings": 3, "resources": 2}
     gate.request_approval(plan)
     with pytest.raises(UsageError, match="omitted 3 warnings"):
-        gate.decide(plan, resources=["Orders"], removals="all")
-    assert (
-        gate.decide(plan, by="d-2", resources=["Orders"], removals="all", digest=plan["planId"])["resources"]
-        == 1
-    )
+        gate.decide(plan)
+    assert gate.decide(plan, by="d-2", planId=plan["planId"])["resources"] == 2
 
 
 def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: Any) -> None:
@@ -89,15 +86,15 @@ def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: Any)
     add_public_policy(gate)
     key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1"))
     gate.harness.s3.put_object(Bucket="state", Key=key, Body=b"{")
-    review = gate.plan()["review"]
+    review = gate.plan(removals=True)["review"]
     assert [w["logicalId"] for w in review["warnings"] if "was accepted" in w["warning"]] == ["Orders"]
-    assert "could not be loaded" in review["removals"][0]["items"][0]["cannot"]
+    assert "could not be loaded" in review["refused"][0]["reason"]
 
 
 def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
     gate.drift("Orders")
     add_public_policy(gate)
-    gate.request_approval(gate.plan())
+    gate.request_approval(gate.plan(removals=True))
     (request,) = gate.harness.alerts()
     assert request["Subject"] == "CRITICAL [revert] Shop us-east-1: 2 resources to approve"
 

@@ -7,22 +7,25 @@ from typing import Any
 
 import pytest
 
+from tests.handlers.gate.conftest import get_id
+
 POLICY = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
-EXPLICIT = [{"logicalId": "Returns", "paths": ["QueuePolicy"]}]
+EXPLICIT = {"findings": [get_id("Returns", "QueuePolicy")]}
+ALL = {"removals": True}
 
 
 @pytest.mark.parametrize(
-    ("at_plan", "at_execution", "removals", "is_kept"),
+    ("at_plan", "at_execution", "selection", "is_kept"),
     [
         ("empty", "owner", EXPLICIT, True),
-        ("empty", "unreadable", "all", True),
-        ("unreadable", "unreadable", "all", True),
+        ("empty", "unreadable", ALL, True),
+        ("unreadable", "unreadable", ALL, True),
         ("unreadable", "owner", EXPLICIT, True),
         ("unreadable", "unreadable", EXPLICIT, False),
     ],
 )
 def test_executor_checks_ownership_again(
-    gate: Any, at_plan: str, at_execution: str, removals: Any, *, is_kept: bool
+    gate: Any, at_plan: str, at_execution: str, selection: Any, *, is_kept: bool
 ) -> None:
     url = gate.queues["Returns"]
     row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": {"Queues": [url]}}
@@ -35,10 +38,10 @@ def test_executor_checks_ownership_again(
     gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={"Policy": json.dumps(POLICY)})
     gate.harness.s3.put_object(**location, Body=bodies[at_plan])
     gate.drift("Orders")
-    plan = gate.plan()
+    plan = gate.plan(**selection)
     assert ("ownership could not be checked" in str(plan["review"])) == (at_plan == "unreadable")
     gate.request_approval(plan)
-    gate.decide(plan, removals=removals)
+    gate.decide(plan)
     gate.harness.s3.put_object(**location, Body=bodies[at_execution])
     gate.execute(plan)
     attributes = gate.harness.sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
@@ -56,9 +59,9 @@ def test_value_that_another_stack_took_over_is_not_called_reverted(gate: Any, *,
         gate.harness.s3.put_object(Bucket="state", Key="cdkd/Billing/us-east-1/state.json", Body=body)
 
     attach(is_declared=False)
-    plan = gate.plan()
+    plan = gate.plan(**EXPLICIT)
     gate.request_approval(plan)
-    gate.decide(plan, removals=EXPLICIT)
+    gate.decide(plan)
     attach(is_declared=not is_late)
     assert gate.execute(plan) == {"results": {"reverted" if is_late else "changedSincePlanned": 1}}
     attach(is_declared=True)

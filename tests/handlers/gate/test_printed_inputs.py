@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.handlers.gate.conftest import get_id
 from tests.support.commands import extract_commands, find_input
 from tests.support.step_functions import RUN
 
@@ -18,7 +19,7 @@ def get_last_email(gate: Any) -> tuple[str, str]:
 
 @pytest.fixture
 def plan(gate: Any) -> Any:
-    """A waiting plan that reverts both queues and can remove a tag."""
+    """A waiting plan that reverts both queues and keeps a tag."""
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Returns"], Tags={"by": "hand"})
     gate.drift()
     planned = gate.plan()
@@ -26,18 +27,9 @@ def plan(gate: Any) -> Any:
     return planned
 
 
-@pytest.mark.parametrize(
-    ("label", "timeouts", "has_tag"),
-    [
-        ("approve all reverts and removals", (30, 30), False),
-        ("approve all reverts, no removals", (30, 30), True),
-        ("approve some resources", (30, 120), True),
-        ("approve some reverts and removals", (30, 120), False),
-        ("reject it", (120, 120), True),
-    ],
-)
+@pytest.mark.parametrize(("label", "timeouts"), [("approve", (30, 30)), ("reject", (120, 120))])
 def test_decision_in_request_and_reminder(
-    gate: Any, plan: Any, label: str, timeouts: tuple[int, int], *, has_tag: bool
+    gate: Any, plan: Any, label: str, timeouts: tuple[int, int]
 ) -> None:
     _, request = get_last_email(gate)
     gate.remind(plan)
@@ -46,22 +38,33 @@ def test_decision_in_request_and_reminder(
     assert extract_commands(reminder) == extract_commands(request)
     decision = find_input(reminder, label)
     assert decision == find_input(request, label)
-    assert decision.keys() >= {"planId", "decision", "reason"}
+    assert decision.keys() == {"planId", "decision", "reason"}
 
     if gate.decide(plan, **decision)["decision"] == "approve":
         gate.execute(plan)
     live = gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues["Returns"])
     assert (gate.live("Orders"), gate.live("Returns")) == timeouts
-    assert bool(live.get("Tags")) == has_tag
+    assert live["Tags"]
 
 
 def test_input_in_expiry_email_opens_a_new_request(gate: Any, plan: Any) -> None:
     gate.notify(plan, "expired")
     gate.states.end(f"{RUN}:{plan['name']}", "FAILED")
     request = find_input(get_last_email(gate)[1], "start it with")
-    assert request.keys() == {"stack", "region", "reason"}
+    assert request.keys() == {"stack", "region", "source", "removals", "reason"}
     retry = gate.plan(**request)
     gate.request_approval(retry, token="token-2")
     gate.decide(retry)
     gate.execute(retry)
     assert (retry["number"], gate.live("Orders")) == (2, 30)
+
+
+def test_input_after_a_partial_revert_requests_only_the_rest(gate: Any) -> None:
+    gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Returns"], Tags={"by": "hand"})
+    gate.drift()
+    plan = gate.approved("Orders", "Returns")
+    gate.drift("Returns", seconds=7)
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    assert find_input(get_last_email(gate)[1], "start it with")["findings"] == [get_id("Returns")]

@@ -40,15 +40,15 @@ class TestUndeliveredDecision:
     def recorded(self, gate: Any, plan: dict[str, Any]) -> dict[str, Any]:
         gate.calls.fail("SendTaskSuccess")
         with pytest.raises(PublishError, match="start decide again to deliver it"):
-            gate.decide(plan, resources=["Orders"])
+            gate.decide(plan)
         gate.calls.recover()
         gate.states.end(f"{DECIDE}:d-1", "FAILED")
         return plan
 
     def test_repeated_decision_delivers_it(self, gate: Any, recorded: dict[str, Any]) -> None:
-        assert gate.decide(recorded, by="d-2", resources=["Orders"])["decision"] == "approve"
+        assert gate.decide(recorded, by="d-2")["decision"] == "approve"
         assert gate.calls.tokens == ["token-1"]
-        assert gate.execute(recorded) == {"results": {"reverted": 1}}
+        assert gate.execute(recorded) == {"results": {"reverted": 2}}
 
     def test_different_decision_delivers_stored_one(self, gate: Any, recorded: dict[str, Any]) -> None:
         with pytest.raises(AlreadyDecided, match="has now been delivered"):
@@ -61,7 +61,7 @@ class TestUndeliveredDecision:
     @pytest.mark.parametrize(
         "forged",
         [
-            {"resources": ["Orders", "Returns"]},
+            {"resources": ["Orders", "Returns", "Other"]},
             {"execution": f"{DECIDE}:nobody"},
             {"decision": "reject"},
             {"decision": "perhaps"},
@@ -74,16 +74,16 @@ class TestUndeliveredDecision:
         tampered = {**gate.harness.report(key), **forged}
         gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
         gate.harness.alerts()
-        assert gate.decide(recorded, by="d-2", resources=["Returns"])["decision"] == "approve"
+        assert gate.decide(recorded, by="d-2")["decision"] == "approve"
         (alert,) = gate.harness.alerts()
         assert "find who wrote it" in alert["Message"].lower()
-        assert gate.execute(recorded) == {"results": {"reverted": 1}}
-        assert (gate.live("Orders"), gate.live("Returns")) == (120, 30)
+        assert gate.execute(recorded) == {"results": {"reverted": 2}}
+        assert (gate.live("Orders"), gate.live("Returns")) == (30, 30)
 
     def test_forgery_after_delivery_is_kept_as_evidence(self, gate: Any, plan: dict[str, Any]) -> None:
-        gate.decide(plan, resources=["Orders"])
+        gate.decide(plan)
         key = f"decisions/{plan['planId']}/1.json"
-        tampered = {**gate.harness.report(key), "resources": ["Orders", "Returns"]}
+        tampered = {**gate.harness.report(key), "resources": ["Orders"]}
         gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute")
         with pytest.raises(UnverifiedInvocationError, match="does not match the input of"):
@@ -127,7 +127,7 @@ class TestNotifications:
         (notification,) = receive_notifications(gate)
         assert (notification["kind"], notification["decide"]["approve"]["planId"]) == (
             "approvalReminder",
-            plan["planId"],
+            plan["planId"][:12],
         )
         assert len(gate.list_documents("approvals")) == 1
 
@@ -162,7 +162,13 @@ class TestNotifications:
         gate.verify(plan)
         response = gate.notify(plan)
         (notification,) = receive_notifications(gate)
-        assert notification["again"]["input"] == {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
+        assert notification["again"]["input"] == {
+            "stack": "Shop",
+            "region": "us-east-1",
+            "source": "cdkd",
+            "removals": False,
+            "reason": "undo",
+        }
         assert "Orders: changedSincePlanned: changed since approval" in response["cause"]
         assert response["outcome"] in response["cause"]
         assert "Returns" not in response["cause"]
@@ -177,8 +183,9 @@ class TestProgress:
             gate.execute(plan)
         assert gate.list_documents("results") == []
 
-    def test_no_update_is_sent_if_start_cannot_be_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
-        gate.decide(plan, resources=["Orders"])
+    def test_no_update_is_sent_if_start_cannot_be_recorded(self, gate: Any) -> None:
+        gate.drift()
+        plan = gate.approved("Orders")
         gate.calls.fail("PutObject", key="results/", times=1)
         gate.execute(plan)
         assert gate.calls.writes == []

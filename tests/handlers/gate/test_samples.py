@@ -18,9 +18,10 @@ def _load_sample(name: str) -> dict[str, Any]:
     return loaded
 
 
-def test_a_request_for_a_revert_is_planned(gate: Any) -> None:
+@pytest.mark.parametrize("name", ["revert-request", "revert-findings"])
+def test_a_request_for_a_revert_is_planned(gate: Any, name: str) -> None:
     gate.drift()
-    request = _load_sample("revert-request")
+    request = _load_sample(name)
     plan = gate.plan(**request)
     assert (plan["outcome"], plan["requestedBy"]) == ("planned", request["requestedBy"])
 

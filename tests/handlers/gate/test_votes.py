@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import AlreadyDecided, NotAllowed, UnverifiedInvocationError, UsageError
+from driftwarden.core.errors import AlreadyDecided, NotAllowed, UnverifiedInvocationError
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import Decision
+from tests.handlers.gate.conftest import get_id
 from tests.support.step_functions import ACCOUNT, DECIDE, RUN
 
 
@@ -77,29 +78,11 @@ def test_approval_loses_race_with_rejection(gate: Any, monkeypatch: pytest.Monke
     assert gate.calls.writes == []
 
 
-def test_approvals_of_different_changes_do_not_add_up(quorum_gate: Any) -> None:
-    quorum_gate.decide(quorum_gate.open, resources=["Orders"])
-    with pytest.raises(UsageError, match="selected other changes"):
-        quorum_gate.decide(quorum_gate.open, by="d-2", resources=["Returns"])
-    with pytest.raises(UsageError, match="selected other changes"):
-        quorum_gate.decide(quorum_gate.open, by="d-3")
-    assert quorum_gate.decide(quorum_gate.open, by="d-4", resources=["Orders"])["missing"] == 0
-
-
-def test_concurrent_approvals_of_different_changes_do_not_add_up(
-    quorum_gate: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    real = AuditStore.put_vote
-
-    def vote(self: AuditStore, decision: Decision) -> None:
-        monkeypatch.setattr(AuditStore, "put_vote", real)
-        quorum_gate.decide(quorum_gate.open, by="d-2", resources=["Returns"])
-        real(self, decision)
-
-    monkeypatch.setattr(AuditStore, "put_vote", vote)
-    assert quorum_gate.decide(quorum_gate.open, resources=["Orders"])["missing"] == 1
-    assert quorum_gate.decide(quorum_gate.open, by="d-3", resources=["Orders"])["missing"] == 0
-    assert quorum_gate.execute(quorum_gate.open) == {"results": {"reverted": 1}}
+def test_approvals_of_different_requests_do_not_add_up(quorum_gate: Any) -> None:
+    other = quorum_gate.plan(findings=[get_id("Orders")])
+    quorum_gate.request_approval(other, token="token-2")
+    assert quorum_gate.decide(quorum_gate.open)["missing"] == 1
+    assert quorum_gate.decide(other, by="d-2")["missing"] == 1
 
 
 def test_vote_whose_execution_predates_the_run_does_not_count(quorum_gate: Any) -> None:

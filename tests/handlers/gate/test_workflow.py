@@ -14,7 +14,6 @@ from driftwarden.core.errors import (
     GateError,
     IdentityUnknown,
     NotAllowed,
-    NotInPlan,
     PlanMismatch,
     UsageError,
 )
@@ -96,7 +95,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert notification["Subject"] == "INFO [revert] Shop us-east-1: reverted"
 
 
-def test_an_approval_of_one_resource_touches_no_other(gate: Any) -> None:
+def test_request_for_one_finding_touches_no_other_resource(gate: Any) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     gate.execute(plan)
@@ -110,11 +109,10 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     gate.request_approval(plan, token="very-secret-token")
     (notification,) = gate.harness.alerts()
     payload = json.loads(notification["Message"])
-    assert payload["decide"]["approveSome"] == {
-        "planId": plan["planId"],
+    assert payload["decide"]["approve"] == {
+        "planId": plan["planId"][:12],
         "decision": "approve",
         "reason": "Reviewed the plan",
-        "resources": ["Orders"],
     }
     assert payload["expiresAt"] == "2999-01-01T01:00:00Z"
     assert notification["MessageAttributes"]["kind"]["Value"] == "approvalRequested"
@@ -132,23 +130,13 @@ def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
         gate.request_approval(plan)
 
 
-@pytest.mark.parametrize(
-    ("decision", "resources", "error", "message"),
-    [
-        ("approve", ["Invoices"], NotInPlan, "does not contain: Invoices"),
-        ("approve", [], UsageError, "selects nothing"),
-        ("reject", ["Orders"], UsageError, "applies to the whole plan"),
-        ("perhaps", None, UsageError, "not a decision: decision"),
-    ],
-)
-def test_invalid_decision_does_not_block_valid_one(
-    gate: Any, decision: str, resources: Any, error: type[Exception], message: str
-) -> None:
+@pytest.mark.parametrize("field", [{"resources": ["Orders"]}, {"removals": "all"}, {"decision": "perhaps"}])
+def test_invalid_decision_does_not_block_valid_one(gate: Any, field: dict[str, Any]) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
-    with pytest.raises(error, match=message):
-        gate.decide(plan, decision, resources=resources)
+    with pytest.raises(UsageError, match=f"not a decision: {next(iter(field))}"):
+        gate.decide(plan, **field)
     assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
     gate.decide(plan, by="d-2")
     assert gate.calls.tokens == ["token-1"]
@@ -274,7 +262,7 @@ def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) 
     from driftwarden.remediation.approval.stack_settings import RevertibleStack
     from runtime.function import redactor
 
-    def fails(self: RevertibleStack) -> Any:
+    def fails(self: RevertibleStack, scan: Any) -> Any:
         redactor.add(SECRET)
         raise ValueError(f"bad password {SECRET}")
 

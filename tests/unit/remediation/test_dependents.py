@@ -8,10 +8,10 @@ import pytest
 
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.approval.notification_fields import ApproveCommand, build_resource_entry
+from driftwarden.remediation.approval.notification_fields import build_plan_entries
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import PlannedResource
+from driftwarden.remediation.plan_models import PlanContent, PlannedResource
 from driftwarden.remediation.text import list_item_notes
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.services.cloudfront.dependencies import LEGACY_CERTIFICATE_FIELDS
@@ -36,10 +36,11 @@ def plan_alarm(datapoints: int = 3, **options: Any) -> PlannedResource:
 @pytest.mark.parametrize("api", ["sdk", "cc-api"])
 def test_cli_and_gate_show_the_dependent_change(api: str) -> None:
     step = plan_alarm(provisioned_by=api)
-    commands = ApproveCommand("driftwarden", "plan")
-    assert list_item_notes("Subject", step.changes[0], commands.format)[-1].strip() == NOTE
-    stored = PlannedResource.model_validate(step.to_dict())
-    assert build_resource_entry(stored, commands)["changes"][0]["dependents"] == NOTE
+    assert list_item_notes("Subject", step.changes[0], lambda *_: "")[-1].strip() == NOTE
+    state = {"bucket": "", "key": "", "etag": "", "versionId": None}
+    stack = {"account": "1", "stack": "Shop", "region": "us-east-1", "state": state}
+    stored = PlanContent.model_validate({**stack, "resources": [step.to_dict()], "refused": []})
+    assert build_plan_entries(stored, {})["resources"][0]["changes"][0]["dependents"] == NOTE
 
 
 def test_field_that_still_fits_is_not_shown() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
@@ -114,23 +113,7 @@ def _iter_drift_steps(document: ScanReport, findings: Sequence[Finding]) -> Iter
     commands = StackCommands.from_scan_report(document)
     if findings:
         yield commands.build_explain_step(findings[0].logical_id)
-    yield from commands.iter_remediation_steps(findings, gate_steps=_iter_gate_steps(document))
-
-
-def _iter_gate_steps(document: ScanReport) -> Iterator[NextStep]:
-    if document.scanner is None or not document.scanner.has_gate:
-        return
-    stack, region, reason = document.stack, document.region, "undo drift"
-    options = SOURCE_ADVICE[document.source].options
-    source = {"source": document.source.value} if options else {}
-    arguments = ("revert", "request", stack, *options, "--stack-region", region, "--reason", reason)
-    yield NextStep(
-        "To ask an approver for a revert", format_cli_command(document.scanner.deployment, *arguments)
-    )
-    yield NextStep(
-        "To request a revert without the CLI, start the `revert` state machine with",
-        json.dumps({"stack": stack, "region": region, **source, "reason": reason}),
-    )
+    yield from commands.iter_remediation_steps(findings)
 
 
 def _build_rescan_step(document: ScanReport) -> NextStep:

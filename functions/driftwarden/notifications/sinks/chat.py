@@ -31,10 +31,8 @@ def build_chat_message(alert: Alert) -> str:
     """Convert an alert to custom notification JSON. Messages about the same stack share a thread."""
     payload = json.loads(alert.json)
     severity = payload.get("severity")
-    stack_key = compute_finding_key(
-        StackId(
-            payload.get("account", ""), payload["region"], payload["stack"], SourceKind(payload["source"])
-        )
+    stack = StackId(
+        payload.get("account", ""), payload["region"], payload["stack"], SourceKind(payload["source"])
     )
     findings = [*_format_findings(payload)]
     body = {
@@ -53,7 +51,7 @@ def build_chat_message(alert: Alert) -> str:
             "keywords": [word for word in (payload["kind"], payload.get("change"), severity) if word],
         },
         "metadata": {
-            "threadId": f"driftwarden-{payload['account'] or 'unknown'}-{stack_key}",
+            "threadId": _get_thread_id(stack),
             "summary": _escape(alert.subject),
             "eventType": f"driftwarden.{payload['kind']}",
             "relatedResources": list(dict.fromkeys(item["logicalId"] for item in payload["findings"]))[
@@ -63,6 +61,23 @@ def build_chat_message(alert: Alert) -> str:
         },
     }
     return dumps(body).decode()
+
+
+def build_request_message(request: Alert, stack: StackId) -> str:
+    """Convert an approval request. A long one loses its end, which has the decision inputs."""
+    text, title = _escape(request.text), _escape(request.subject)
+    description = f"```{text[:_MAX_FINDINGS_LENGTH]}```"
+    if len(text) > _MAX_FINDINGS_LENGTH:
+        description += (
+            f"\nThis is only the start. Run `driftwarden revert show {request.attributes['planId']}`."
+        )
+    content = {"textType": "client-markdown", "title": title, "description": description}
+    metadata = {"threadId": _get_thread_id(stack), "summary": title}
+    return dumps({"version": "1.0", "source": "custom", "content": content, "metadata": metadata}).decode()
+
+
+def _get_thread_id(stack: StackId) -> str:
+    return f"driftwarden-{stack.account or 'unknown'}-{compute_finding_key(stack)}"
 
 
 def _format_header(payload: Mapping[str, Any]) -> Iterator[str]:

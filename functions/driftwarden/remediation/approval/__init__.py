@@ -3,7 +3,7 @@
 Step Functions is the source of truth for a request. Each Lambda function verifies its calling execution (see
 `execution_verifier`), so an event, S3 object or task token alone cannot advance a request.
 
-    requester: StartExecution `revert`
+    requester: StartExecution `revert`, with finding ids or a stack
        | Plan (planner)
        |-- invalid request, or nothing to revert: the execution ends here
        v Open: only `revert` may start `run`, which is named `{planId}-{number}`

@@ -5,16 +5,18 @@ Write-once documents use conditional writes. Encryption at rest is the bucket's 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import PurePosixPath
 from typing import TypeVar
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import PlanMismatch, UnknownPlan
-from driftwarden.core.model import StackRef
+from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.remediation.approval import keys
 from driftwarden.remediation.approval.documents import (
+    PLAN_ID_PATTERN,
     ApprovalRequest,
     Decision,
     PlanDocument,
@@ -24,7 +26,8 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
 from driftwarden.remediation.digest import compute_digest
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -91,6 +94,37 @@ class AuditStore:
                 f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
             )
         return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
+
+    def expand_plan_id(self, prefix: str) -> str:
+        """Return the only plan id with this prefix for which approval was ever requested, or else the prefix.
+
+        A requester could craft two plans with the same short id. Ended requests therefore count too, so a
+        short id that an approver has received never refers to another plan.
+
+        Raises:
+            UnknownPlan: Several plan ids have the prefix.
+        """
+        listing = keys.build_approval_prefix(prefix).removesuffix("/")
+        found = () if re.match(PLAN_ID_PATTERN, prefix) else self._list_keys(listing)
+        plan_id, *others = {key.split("/")[1] for key in found} or {prefix}
+        if others:
+            raise UnknownPlan(
+                f"Several plan ids start with {prefix}. Use the complete id from the full plan."
+            )
+        return plan_id
+
+    def get_editors(self, plan: PlanContent) -> dict[str, str]:
+        """Return who made each open edit, by finding id. Scanners write this, so it is only for display."""
+        try:
+            history = load_history(self._bucket, StackId.from_ref(plan.ref, plan.account)).history
+        except PublishError:
+            # This must not hold up a request.
+            return {}
+        return {
+            plan.get_finding_id(f.logical_id, f.path): f.who.description
+            for f in history.open_findings
+            if f.who
+        }
 
     def put_decision(self, decision: Decision) -> Decision:
         """Store a run's decision unless one already exists.

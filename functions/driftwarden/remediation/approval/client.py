@@ -6,8 +6,10 @@ import json
 import re
 import time
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from datetime import UTC, timedelta
 from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
@@ -15,6 +17,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import ConfigurationError, GateError
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import (
     PLAN_ID_PATTERN,
@@ -22,10 +27,9 @@ from driftwarden.remediation.approval.documents import (
     DecisionType,
     PlanDocument,
     RunOutcome,
-    SelectionEntry,
 )
 from driftwarden.remediation.approval.keys import build_run_name
-from driftwarden.remediation.approval.selection import RemovalSelection
+from driftwarden.remediation.approval.review import get_scope
 
 _OUTPUTS: Final = {
     "reports": "ReportsBucket",
@@ -34,6 +38,7 @@ _OUTPUTS: Final = {
     "decide": "DecideStateMachineArn",
 }
 _TIMEOUT_SECONDS: Final = 900.0
+_MAX_RECENT_REQUESTS: Final = 50
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +49,22 @@ class GateResources:
     revert: str
     run: str = ""
     decide: str
+
+
+class RequestSummary(ExtensibleModel):
+    """A request as its run's input has it. `status` is `open`, `decided` or how the run ended."""
+
+    plan_id: str
+    number: int
+    stack: str
+    region: str
+    source: SourceKind = SourceKind.CDKD
+    scope: dict[str, Any] | None
+    requested_by: str | None
+    reason: str
+    requested_at: str
+    expires_at: str
+    status: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,6 +79,8 @@ class PlanRecord:
     """The cause that Step Functions reports for a failed or stopped run."""
     decision: Decision | None
     outcome: RunOutcome | None
+    request: RequestSummary | None = None
+    editors: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -97,14 +120,12 @@ class ApprovalClient:
             gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
         )
 
-    def request(self, stack: str, region: str, reason: str, source: str | None = None) -> dict[str, Any]:
+    def request(self, selection: Mapping[str, Any], reason: str) -> dict[str, Any]:
         """Start the `revert` state machine and wait for the plan.
 
         Args:
-            stack: Name of a stack that allows reverts.
-            region: Region of the stack, which may differ from the deployment's.
+            selection: `findings`, or `stack` and `region` with the optional `source` and `removals`.
             reason: Justification, shown to approvers and stored in the audit record.
-            source: Needed if both sources have a revertible stack of that name.
 
         Returns:
             The planner's response, including `outcome`, `planId` and resource counts.
@@ -112,13 +133,7 @@ class ApprovalClient:
         Raises:
             GateError: The execution could not be started or did not succeed.
         """
-        execution_input = {
-            "stack": stack,
-            "region": region,
-            **({"source": source} if source else {}),
-            "reason": reason,
-            "requestedBy": self.get_caller_arn(),
-        }
+        execution_input = {**selection, "reason": reason, "requestedBy": self.get_caller_arn()}
         response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
         return response
 
@@ -131,25 +146,8 @@ class ApprovalClient:
         execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.get_caller_arn()}
         return self._start_and_wait(self.gate_resources.revert, execution_input)
 
-    def decide(
-        self,
-        plan_id: str,
-        decision: DecisionType,
-        *,
-        reason: str,
-        resources: Sequence[SelectionEntry] | None = None,
-        removals: RemovalSelection = (),
-        digest: str | None = None,
-    ) -> dict[str, Any]:
+    def decide(self, plan_id: str, decision: DecisionType, *, reason: str) -> dict[str, Any]:
         """Approve or reject a plan by running the `decide` state machine.
-
-        Args:
-            plan_id: Id of the plan.
-            decision: `approve` or `reject`.
-            reason: Justification for the audit record.
-            resources: Changes to revert. None selects all of them.
-            removals: Undeclared values to remove, or `all`.
-            digest: The plan id again, to acknowledge warnings that the notification omitted.
 
         Returns:
             The execution's output. `missing` is the number of approvals still required.
@@ -157,18 +155,54 @@ class ApprovalClient:
         Raises:
             GateError: The decision was not accepted.
         """
-        execution_input: dict[str, Any] = {"planId": plan_id, "decision": decision, "reason": reason}
-        if resources is not None:
-            execution_input["resources"] = [_serialize_entry(entry) for entry in resources]
-        if removals:
-            execution_input["removals"] = (
-                removals if isinstance(removals, str) else [_serialize_entry(entry) for entry in removals]
-            )
-        if digest is not None:
-            execution_input["digest"] = digest
+        fields = {"planId": plan_id, "decision": decision, "reason": reason}
         return self._start_and_wait(
-            self.gate_resources.decide, {**execution_input, "decidedBy": self.get_caller_arn()}
+            self.gate_resources.decide, {**fields, "decidedBy": self.get_caller_arn()}
         )
+
+    def list_requests(self) -> list[RequestSummary]:
+        """Return all open requests and the most recent others, each newest first. Raises GateError."""
+        paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
+        machine = self.gate_resources.run
+        try:
+            listings = (
+                paginator.paginate(stateMachineArn=machine, statusFilter="RUNNING"),
+                paginator.paginate(
+                    stateMachineArn=machine, PaginationConfig={"MaxItems": _MAX_RECENT_REQUESTS}
+                ),
+            )
+            arns = {run["executionArn"] for pages in listings for page in pages for run in page["executions"]}
+        except (BotoCoreError, ClientError) as error:
+            raise GateError(
+                f"The runs of {machine} could not be listed ({format_aws_error(error)})."
+            ) from error
+        with ThreadPoolExecutor(8) as pool:
+            requests = filter(None, pool.map(lambda arn: self._summarize(self._describe_run(arn)), arns))
+        return sorted(requests, key=lambda r: (r.status == "open", r.requested_at, r.number), reverse=True)
+
+    def _summarize(self, run: Mapping[str, Any]) -> RequestSummary | None:
+        """Return None for a run that `revert` cannot have started, because its input is not a request."""
+        given = json.loads(run.get("input", "{}"))
+        try:
+            seconds = given.get("review", {}).get("timeoutSeconds")
+            started = run["startDate"].astimezone(UTC)
+            names = ("planId", "number", "stack", "region", "source", "requestedBy", "reason")
+            summary = RequestSummary(
+                **{name: given[name] for name in names},
+                scope=get_scope(given),
+                requested_at=format_timestamp(started),
+                expires_at=format_timestamp(started + timedelta(seconds=seconds)) if seconds else "",
+                status=run["status"].lower(),
+            )
+        except (AttributeError, KeyError, TypeError, ValueError):
+            return None
+        store = AuditStore(self.clients, self.gate_resources.reports)
+        if run["status"] == "RUNNING":
+            status = "decided" if store.is_decided(summary.plan_id, summary.number) else "open"
+        else:
+            outcome = store.get_outcome(StackRef(summary.stack, summary.region, summary.source), run["name"])
+            status = outcome.ending.value if outcome else summary.status
+        return summary.model_copy(update={"status": status})
 
     def expand_plan_id(self, prefix: str) -> str:
         """Return the id of the only plan that starts with `prefix`. Raises like `get_plan_record`.
@@ -203,6 +237,8 @@ class ApprovalClient:
             failure=_get_failure_cause(run) if run.get("error") or run.get("cause") else "",
             decision=audit_store.get_decision(plan_id, number) if number else None,
             outcome=audit_store.get_outcome(plan.plan.ref, name) if number else None,
+            request=self._summarize(run),
+            editors=audit_store.get_editors(plan.plan),
         )
 
     def get_caller_arn(self) -> str:
@@ -246,10 +282,6 @@ class ApprovalClient:
             return {}
         except (BotoCoreError, ClientError) as error:
             raise GateError(f"{execution} could not be looked up ({format_aws_error(error)}).") from error
-
-
-def _serialize_entry(entry: SelectionEntry) -> Any:
-    return entry if isinstance(entry, str) else entry.to_dict()
 
 
 def _get_failure_cause(description: Mapping[str, Any]) -> str:

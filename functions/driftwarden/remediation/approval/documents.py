@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 from enum import StrEnum
 from pathlib import Path
-from typing import Final, Literal, TypeAlias
+from typing import Any, Final, Literal, TypeAlias
 
-from pydantic import ConfigDict, Field
+from pydantic import Field
 
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SourceKind, StackRef
@@ -20,6 +20,12 @@ from driftwarden.remediation.remaining import RemainingDrift
 
 SCHEMA_VERSION: Final = 1
 PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
+SHORT_ID_LENGTH: Final = 12
+PLAN_PREFIX_PATTERN: Final = rf"^[0-9a-f]{{{SHORT_ID_LENGTH},64}}$"
+OUTDATED_MESSAGE: Final = (
+    "The revert was requested before Driftwarden was upgraded, when approvers selected the changes. Its plan "
+    "can no longer be applied. Request the revert again, with the ids of the findings or for the whole stack."
+)
 
 
 class _GateDocument(VersionedModel):
@@ -69,19 +75,6 @@ class ApprovalRequest(_RunDocument):
     """Number of plan warnings that did not fit in the notification."""
 
 
-class SelectedPaths(ExtensibleModel):
-    """Selected property paths of one resource. A path includes its descendants."""
-
-    # An unknown field could be meant to narrow what is approved.
-    model_config = ConfigDict(extra="forbid")
-
-    logical_id: str = Field(min_length=1)
-    paths: list[str] = Field(min_length=1)
-
-
-SelectionEntry: TypeAlias = str | SelectedPaths
-"""A logical id, which selects the whole resource, or individual paths of a resource."""
-
 DecisionType: TypeAlias = Literal["approve", "reject", "cancel"]
 """Approvers may `approve` or `reject`; requesters may `cancel`."""
 
@@ -89,15 +82,15 @@ DecisionType: TypeAlias = Literal["approve", "reject", "cancel"]
 class Decision(_RunDocument):
     """The decision on a run, stored at `decisions/{planId}/{number}.json`.
 
-    `resources` lists everything that may be reverted, and `removals` the undeclared values that may be
-    removed.
+    An approval covers the whole plan. `resources` and `removals` record the logical ids of its changes and
+    removals. Version 0.2.0 also stored `{logicalId, paths}` objects there.
     """
 
     decision: DecisionType
-    resources: list[SelectionEntry]
-    removals: list[SelectionEntry] = Field(default=[])
+    resources: list[str | dict[str, Any]]
+    removals: list[str | dict[str, Any]] = Field(default=[])
     votes: list[str] = Field(default=[])
-    """ARNs of the other `decide` executions that approved this selection, if several are required."""
+    """ARNs of the other `decide` executions that approved the plan, if several are required."""
     reason: str
     decided_by: str | None
     decided_at: str
@@ -112,7 +105,7 @@ class Decision(_RunDocument):
     def logical_ids(self) -> list[str]:
         """The sorted logical ids of all resources that may be modified."""
         entries = (*self.resources, *self.removals)
-        return sorted({entry if isinstance(entry, str) else entry.logical_id for entry in entries})
+        return sorted({entry if isinstance(entry, str) else str(entry.get("logicalId")) for entry in entries})
 
 
 class ResourceResult(_RunDocument):
@@ -199,6 +192,8 @@ class RunOutcome(_GateDocument):
     requester: str | None = None
     """The requester's ARN from CloudTrail, if already available. `requested_by` is self-reported."""
     approver: str | None = None
+    scope: dict[str, Any] | None = None
+    """The `findings` or the `removals` field of the request."""
 
     @property
     def follow_ups(self) -> list[str]:

@@ -163,7 +163,7 @@ class ExecutionVerifier:
         ):
             raise UnverifiedInvocationError(
                 f"{run.arn} was not started by {parent.arn} as its input claims. No action was taken. "
-                "To request a revert, start the revert state machine with stack, region and reason."
+                "To request a revert, start the revert state machine with findings and reason."
             )
 
     def _list_entered_states(self, execution: str) -> list[EnteredState]:
@@ -213,6 +213,7 @@ def _build_expected_input(
     return {
         **{name: plan.get(name) for name in ("planId", "number", "source", "requestedBy", "review")},
         **{name: request_input.get(name) for name in ("stack", "region", "reason")},
+        **{name: plan[name] for name in ("stack", "region") if name in plan},
         "request": request,
         "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request,
     }

@@ -1,4 +1,4 @@
-"""Idempotent execution of the approved part of a plan."""
+"""Idempotent execution of an approved plan."""
 
 from __future__ import annotations
 
@@ -17,10 +17,7 @@ from driftwarden.remediation.approval.documents import (
     ResourceResult,
 )
 from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
-from driftwarden.remediation.approval.selection import (
-    build_selector,
-    select_paths,
-)
+from driftwarden.remediation.approval.scope import build_selector, limit_plan, limit_scan
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
 from driftwarden.remediation.evidence import check_reverted, list_stale_items
 from driftwarden.remediation.plan_models import (
@@ -28,12 +25,13 @@ from driftwarden.remediation.plan_models import (
     PlanItem,
     PlannedChange,
     PlannedResource,
+    PlanScope,
     RefusalKind,
     RefusedResource,
     RemovableResource,
     RevertStatus,
 )
-from driftwarden.remediation.revert import DEFAULT_CONCURRENCY
+from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter
 from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertResult
 from driftwarden.scan.stack import StackScanDetails
 
@@ -73,9 +71,7 @@ class PlanExecutor:
             raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
         previous_results = self.audit_store.get_results(decision)
         approved = [
-            task
-            for task in _build_tasks(plan.plan, decision)
-            if not _is_finished(previous_results, task.logical_id)
+            task for task in _build_tasks(plan.plan) if not _is_finished(previous_results, task.logical_id)
         ]
         if approved:
             self._execute_tasks(plan, decision, approved, previous_results)
@@ -91,8 +87,10 @@ class PlanExecutor:
         if previous_results:
             self.stack.check_unlocked()
         self.stack.check_writable()
-        scan = self.stack.scan()
-        current = self.stack.create_plan(scan)
+        scope = plan.plan.scope or PlanScope()
+        scan = limit_scan(self.stack.scan(), scope)
+        unlimited = self.stack.create_plan(scan)
+        current = limit_plan(unlimited, scope)
         if current.account != plan.plan.account:
             raise PlanMismatch(
                 f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
@@ -121,10 +119,13 @@ class PlanExecutor:
                 record(task, RevertStatus.REVERTED, "already matches the baseline; no update was sent")
             else:
                 ready.append(remaining)
-        self._revert_in_batches(current, decision, ready, record)
+        reverter = self.stack.create_reverter()
+        reverter = replace(reverter, settings=replace(reverter.settings, only=scan.settings.only))
+        # The reverter plans each resource again, and compares that with the unlimited plan.
+        self._revert_in_batches(reverter, unlimited, ready, record)
 
     def _revert_in_batches(
-        self, current: PlanContent, decision: Decision, tasks: list[RevertTask], record: _ResultRecorder
+        self, reverter: Reverter, current: PlanContent, tasks: list[RevertTask], record: _ResultRecorder
     ) -> None:
         """Revert one batch at a time, so that a stop or a deadline takes effect between batches."""
         tasks_by_id = {task.logical_id: task for task in tasks}
@@ -132,10 +133,22 @@ class PlanExecutor:
         for start in range(0, len(tasks), DEFAULT_CONCURRENCY):
             batch = tasks[start : start + DEFAULT_CONCURRENCY]
             self.before_batch()
-            self.stack.create_reverter().revert(
+            reverter.revert(
                 current,
-                only=build_selector({task.logical_id: task.selected_changes or () for task in batch}),
-                removals=build_selector({task.logical_id: task.selected_removals or () for task in batch}),
+                only=build_selector(
+                    {
+                        task.logical_id: [item.path for item in task.step.changes]
+                        for task in batch
+                        if task.step
+                    }
+                ),
+                removals=build_selector(
+                    {
+                        task.logical_id: [item.path for item in task.removal.items]
+                        for task in batch
+                        if task.removal
+                    }
+                ),
                 before_write=lambda logical_id: record.record_start(tasks_by_id[logical_id]),
                 on_result=lambda result: record.record_finish(tasks_by_id[result.logical_id], result),
             )
@@ -143,34 +156,30 @@ class PlanExecutor:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RevertTask:
-    """One resource's planned changes and removals, with the approved selection of each."""
+    """One resource's approved changes and removals."""
 
     logical_id: str
     type: str
-    selected_changes: Sequence[str] | None = None
     step: PlannedResource | None = None
-    selected_removals: Sequence[str] | None = None
     removal: RemovableResource | None = None
 
     @property
     def items(self) -> list[PlanItem]:
-        """The approved changes and removals."""
-        planned = [*(self.step.changes if self.step else ()), *(self.removal.items if self.removal else ())]
-        selected = {*(self.selected_changes or ()), *(self.selected_removals or ())}
-        return [item for item in planned if item.path in selected]
+        """The changes and removals."""
+        return [*(self.step.changes if self.step else ()), *(self.removal.items if self.removal else ())]
 
 
-def check_approved(plan: PlanContent, decision: Decision, scan: StackScanDetails) -> dict[str, Answer]:
-    """Return by logical id whether a scan shows the planned values of all approved items."""
-    return {task.logical_id: _check_dropped(task, None, scan) for task in _build_tasks(plan, decision)}
+def check_approved(plan: PlanContent, scan: StackScanDetails) -> dict[str, Answer]:
+    """Return by logical id whether a scan shows the planned values of all items."""
+    return {task.logical_id: _check_dropped(task, None, scan) for task in _build_tasks(plan)}
 
 
-def list_stale_paths(plan: PlanContent, decision: Decision, scan: StackScanDetails) -> dict[str, list[str]]:
+def list_stale_paths(plan: PlanContent, scan: StackScanDetails) -> dict[str, list[str]]:
     """Return by logical id the paths of the approved items that `list_stale_items` selects."""
     results = {result.record.logical_id: result for result in scan.results}
     return {
         task.logical_id: [item.path for item in list_stale_items(task.items, results.get(task.logical_id))]
-        for task in _build_tasks(plan, decision)
+        for task in _build_tasks(plan)
     }
 
 
@@ -181,20 +190,12 @@ def _check_dropped(task: RevertTask, remaining: RevertTask | None, scan: StackSc
     return check_reverted((item for item in task.items if item.path not in pending), result)
 
 
-def _build_tasks(plan: PlanContent, decision: Decision) -> list[RevertTask]:
-    selected_changes, selected_removals = select_paths(plan, decision.resources, decision.removals)
-    steps = {entry.logical_id: entry for entry in plan.resources if entry.logical_id in selected_changes}
-    removals = {entry.logical_id: entry for entry in plan.removals if entry.logical_id in selected_removals}
+def _build_tasks(plan: PlanContent) -> list[RevertTask]:
+    steps = {entry.logical_id: entry for entry in plan.resources}
+    removals = {entry.logical_id: entry for entry in plan.removals}
     return [
-        RevertTask(
-            logical_id=name,
-            type=(steps.get(name) or removals[name]).type,
-            selected_changes=selected_changes.get(name),
-            step=steps.get(name),
-            selected_removals=selected_removals.get(name),
-            removal=removals.get(name),
-        )
-        for name in sorted(steps.keys() | removals.keys())
+        RevertTask(logical_id=name, type=entry.type, step=steps.get(name), removal=removals.get(name))
+        for name, entry in sorted((removals | steps).items())
     ]
 
 
@@ -212,12 +213,8 @@ def _revalidate_task(
     approved: list[PlanEntry | None] = [task.step and step, task.removal and removal]
     if not conflict and not all(has_requested_values(entry) for entry in approved if entry):
         conflict = "a masked value changed, or the request has no digest of it"
-    remaining = replace(
-        task,
-        selected_changes=None if step is None else task.selected_changes,
-        selected_removals=None if removal is None else task.selected_removals,
-    )
-    is_done = remaining.selected_changes is None and remaining.selected_removals is None
+    remaining = replace(task, step=step and task.step, removal=removal and task.removal)
+    is_done = not remaining.items
     return (None if conflict or is_done else remaining), conflict
 
 
@@ -228,7 +225,10 @@ def _find_conflict(
     if before is None or (current is not None and is_unchanged(before, current)):
         return ""
     if current is None:
-        return refused[0].reason if refused else ""
+        first = (
+            before.find_refusal(refused) if isinstance(before, PlannedResource) else next(iter(refused), None)
+        )
+        return first.reason if first else ""
     return describe_plan_change(before, current)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -15,6 +15,7 @@ from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
 from driftwarden.remediation.approval.console_links import build_execution_url, build_state_machine_url
 from driftwarden.remediation.approval.documents import (
     SCHEMA_VERSION,
+    SHORT_ID_LENGTH,
     ApprovalRequest,
     PlanDocument,
     RunOutcome,
@@ -23,15 +24,11 @@ from driftwarden.remediation.approval.documents import (
 from driftwarden.remediation.approval.notification_fields import (
     MAX_NAME_LENGTH,
     MAX_TEXT_LENGTH,
-    ApproveCommand,
     build_decision_inputs,
     build_nested_input,
-    build_refused_entry,
+    build_plan_entries,
     build_remaining_entry,
-    build_removal_entry,
-    build_resource_entry,
     build_result_entry,
-    build_warning_entries,
     count_by_kind,
     count_omitted,
     format_count,
@@ -44,11 +41,8 @@ from driftwarden.remediation.approval.notification_text import (
     render_rejected_invocation_text,
     render_waiting_text,
 )
-from driftwarden.remediation.approval.selection import (
-    get_removable_paths,
-    get_revertible_paths,
-)
-from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.approval.scope import describe_scope
+from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
 
 WAITING_KIND: Final = "waitingForLock"
@@ -83,6 +77,7 @@ class NotificationLinks:
     deployment: str = DEFAULT_DEPLOYMENT
     approvals: int = 1
     """Number of approvals required."""
+    timeout_seconds: int = 0
 
 
 class GateNotification(Alert):
@@ -96,7 +91,7 @@ class GateNotification(Alert):
 
 
 def build_approval_notification(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, editors: Mapping[str, str]
 ) -> Alert:
     """Build the notification that requests approval of a plan. It never includes the task token.
 
@@ -104,18 +99,19 @@ def build_approval_notification(
         approval: The pending request, with its requester, reason and deadline.
         plan: The redacted plan.
         links: Locations of the stored plan and the state machines.
+        editors: Who made each edit, by finding id.
 
     Returns:
         An `approvalRequested` alert that fits in an SNS message. See `count_hidden_warnings`.
     """
-    return _build_request_notification(approval, plan, links, "approvalRequested", "to approve")
+    return _build_request_notification(approval, plan, links, editors, is_reminder=False)
 
 
 def build_reminder_notification(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, editors: Mapping[str, str]
 ) -> Alert:
     """Build the reminder that is sent before an approval request expires."""
-    return _build_request_notification(approval, plan, links, "approvalReminder", "still to approve")
+    return _build_request_notification(approval, plan, links, editors, is_reminder=True)
 
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
@@ -192,22 +188,36 @@ def count_hidden_warnings(notification: Alert) -> int:
 
 
 def _build_request_notification(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, kind: str, subject_suffix: str
+    approval: ApprovalRequest,
+    plan: PlanDocument,
+    links: NotificationLinks,
+    editors: Mapping[str, str],
+    *,
+    is_reminder: bool,
 ) -> Alert:
-    summary = f"{format_count(_count_affected_resources(plan.plan), 'resource')} {subject_suffix}"
-    level = plan.plan.severity or "info"
-    warnings = build_warning_entries(plan.plan)
-    instructions = _build_decision_instructions(approval, plan, links)
+    count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
+    summary = f"{count} still to approve" if is_reminder else f"{count} to approve"
+    header = _build_request_header(approval, plan, links)
+    header["kind"] = "approvalReminder" if is_reminder else "approvalRequested"
+    lists = build_plan_entries(plan.plan, editors)
+    warnings = lists.pop("warnings")
 
     def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
-        payload = _build_request_payload(
-            approval, plan, links, limit=limit, warnings=warnings, warning_limit=warning_limit
+        hidden: dict[str, Any] = (
+            {"warnings": len(warnings) - warning_limit} if warnings[warning_limit:] else {}
         )
-        payload |= {**instructions, "kind": kind}
-        return _build_stack_notification(payload, render_approval_text, level, summary)
+        for name, entries in lists.items():
+            hidden |= count_by_kind(name, (entry.get("kind", entry["type"]) for entry in entries[limit:]))
+        payload = {
+            **header,
+            "warnings": warnings[:warning_limit],
+            **{name: entries[:limit] for name, entries in lists.items()},
+            "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
+            "hidden": hidden,
+        }
+        return _build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
 
-    max_items = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
-    best = build_largest_fitting(make, max_items)
+    best = build_largest_fitting(make, max(map(len, lists.values())))
     # Warnings have priority. They are truncated only if they exceed the limit on their own.
     return (
         best
@@ -241,17 +251,12 @@ def _build_notification(
     )
 
 
-def _build_request_payload(
-    approval: ApprovalRequest,
-    plan: PlanDocument,
-    links: NotificationLinks,
-    *,
-    limit: int,
-    warnings: list[dict[str, str]],
-    warning_limit: int,
+def _build_request_header(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
 ) -> dict[str, Any]:
+    """Return the fields of a request that are the same at every size."""
     content = plan.plan
-    commands = ApproveCommand(links.deployment, plan.plan_id)
+    arguments = ("revert", "approve", plan.plan_id[:SHORT_ID_LENGTH], "--reason", "reviewed")
     return {
         "schemaVersion": SCHEMA_VERSION,
         "planId": plan.plan_id,
@@ -265,71 +270,34 @@ def _build_request_payload(
         "requestedAt": approval.requested_at,
         "expiresAt": approval.expires_at,
         "execution": approval.execution,
-        "removalsFirst": content.removals_first,
-        "warnings": warnings[:warning_limit],
-        "resources": [build_resource_entry(resource, commands) for resource in content.resources[:limit]],
-        "removals": [build_removal_entry(removal, commands) for removal in content.removals[:limit]],
-        "refused": [build_refused_entry(resource) for resource in content.refused[:limit]],
-        "omitted": count_omitted(
-            limit,
-            resources=len(content.resources),
-            removals=len(content.removals),
-            refused=len(content.refused),
-        ),
-        "hidden": {
-            **count_by_kind("resources", (entry.type for entry in content.resources[limit:])),
-            **count_by_kind("removals", (entry.type for entry in content.removals[limit:])),
-            **count_by_kind("refused", (entry.kind.value for entry in content.refused[limit:])),
-            **({"warnings": len(warnings) - warning_limit} if len(warnings) > warning_limit else {}),
-        },
-    }
-
-
-def _build_decision_instructions(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
-) -> dict[str, Any]:
-    """Return the inputs, commands and links of a request, which are the same at every size."""
-    inputs = build_decision_inputs(plan)
-    return {
+        "scope": describe_scope(content),
         "decide": {
             "approvals": links.approvals,
             "stateMachine": links.decide,
             "console": build_state_machine_url(links.decide),
-            **inputs,
+            **build_decision_inputs(plan.plan_id),
         },
-        "commands": _build_decision_commands(plan, inputs, links.deployment),
+        "commands": {"approve": format_cli_command(links.deployment, *arguments)},
         "plan": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(approval.execution),
     }
 
 
-def _build_decision_commands(plan: PlanDocument, inputs: dict[str, Any], deployment: str) -> dict[str, str]:
-    """Return the CLI equivalents of the decision inputs that cover the whole plan."""
-
-    def build(verb: str, *options: str) -> str:
-        return format_cli_command(deployment, "revert", verb, plan.plan_id, *options, "--reason", "reviewed")
-
-    return {
-        **({"approveAll": build("approve", "--remove-all")} if "approveAll" in inputs else {}),
-        **({"approve": build("approve")} if "approve" in inputs else {}),
-        "reject": build("reject"),
-    }
-
-
-def _count_affected_resources(content: PlanContent) -> int:
-    return len(get_revertible_paths(content).keys() | get_removable_paths(content).keys())
-
-
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
-    """Return the link and input for a new request, or None if a retry does not apply."""
+    """Return the link and input that request the rest of the scope, or None if a retry does not apply."""
     has_changed = any(result.status is RevertStatus.CHANGED for result in outcome.results)
-    has_drift = outcome.verification and outcome.verification.still_drifted
     if not links.revert or not (
-        has_changed or has_drift or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+        has_changed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
     ):
         return None
-    execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "retry"}
-    return {"console": build_state_machine_url(links.revert), "input": execution_input}
+    scope = outcome.scope or {}
+    if "findings" not in scope:
+        scope = {"stack": outcome.stack, "region": outcome.region, "source": outcome.source.value, **scope}
+    elif outcome.verification:
+        scope = {"findings": [e.id for e in outcome.verification.still_drifted if e.id in scope["findings"]]}
+    execution_input = {**scope, "reason": outcome.reason or "retry"}
+    console = build_state_machine_url(links.revert)
+    return None if scope.get("findings") == [] else {"console": console, "input": execution_input}
 
 
 def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:

@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
 
-from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import ABSENT
-from driftwarden.remediation.approval.documents import PlanDocument, ResourceResult
-from driftwarden.remediation.approval.selection import ALL, select_bulk_paths
+from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH, ResourceResult
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlanItem,
-    PlannedChange,
+    PlannedRemoval,
     PlannedResource,
     RefusedResource,
     RemovableResource,
 )
 from driftwarden.remediation.remaining import RemainingDrift
 from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600
@@ -29,65 +27,71 @@ _MAX_ITEMS: Final = 10
 _MAX_DETAIL_LENGTH: Final = 8000
 
 
-class ApproveCommand(NamedTuple):
-    """Formats the commands that approve single items of a plan."""
+def build_plan_entries(
+    plan: PlanContent, editors: Mapping[str, str], max_items: int = _MAX_ITEMS
+) -> dict[str, list[dict[str, Any]]]:
+    """Build the `warnings`, `resources`, `removals` and `refused` entries of a plan, most severe first.
 
-    deployment: str
-    plan_id: str
+    Args:
+        plan: The redacted plan.
+        editors: Who made each edit, by finding id.
+        max_items: Maximum number of items per resource. `changesMore` counts the rest.
+    """
 
-    def format(self, logical_id: str, path: str) -> str:
-        """Return the shell command that approves only the item at `path`."""
-        selection = ("--resource", f"{logical_id}:{path}", "--reason", "reviewed")
-        return format_cli_command(self.deployment, "revert", "approve", self.plan_id, *selection)
+    def build_entry(
+        entry: PlannedResource | RemovableResource, key: str, items: Sequence[PlanItem]
+    ) -> dict[str, Any]:
+        ids = (plan.get_finding_id(entry.logical_id, item.path) for item in items[:max_items])
+        return {
+            **_build_id_fields(entry),
+            "physicalId": shorten(entry.physical_id, MAX_NAME_LENGTH),
+            key: [_build_item(item, name, editors) for item, name in zip(items, ids, strict=False)],
+            **({"changesMore": len(items) - max_items} if len(items) > max_items else {}),
+        }
 
-
-def build_resource_entry(resource: PlannedResource, commands: ApproveCommand) -> dict[str, Any]:
-    """Build the entry for a resource that will be reverted."""
+    changes = {
+        "resources": [build_entry(s, "changes", s.changes) | _list_unchanged(s) for s in plan.resources]
+    }
+    removals = {"removals": [build_entry(entry, "items", entry.items) for entry in plan.removals]}
     return {
-        **_build_id_fields(resource),
-        "physicalId": shorten(resource.physical_id, MAX_NAME_LENGTH),
-        "changes": [
-            _build_change_fields(change) | _build_rating_fields(resource.logical_id, change, commands)
-            for change in resource.changes[:_MAX_ITEMS]
+        "warnings": [
+            {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
+            for name, text in list_plan_warnings(plan)
         ],
-        **_build_overflow_field(len(resource.changes) - _MAX_ITEMS),
-        "stays": {
-            "preserved": _truncate_list(resource.preserved),
-            "leftAlone": _truncate_list(resource.left_alone),
-            "kept": _truncate_list(resource.kept),
-        },
+        **(removals | changes if plan.removals_first else changes | removals),
+        "refused": [_build_refused_entry(entry, max_items) for entry in plan.refused],
     }
 
 
-def build_refused_entry(resource: RefusedResource) -> dict[str, Any]:
-    """Build the entry for a resource that cannot be reverted."""
+def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> dict[str, Any]:
+    fields = {
+        "id": finding_id,
+        "severity": item.severity and item.severity.value,
+        # A snapshot value's reason may rate the write instead, and is then among the warnings.
+        "drift": "" if item.reason.startswith(SNAPSHOT_LABEL) else shorten(item.reason, MAX_TEXT_LENGTH),
+        "editedBy": shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH),
+        "how": shorten(item.how, MAX_NAME_LENGTH) if isinstance(item, PlannedRemoval) else "",
+        "details": shorten("; ".join(item.details), _MAX_DETAIL_LENGTH),
+        "dependents": shorten("; ".join(d.description for d in item.dependents), _MAX_DETAIL_LENGTH),
+    }
+    return _build_change_fields(item) | {name: text for name, text in fields.items() if text}
+
+
+def _list_unchanged(step: PlannedResource) -> dict[str, Any]:
+    lists = {"preserved": step.preserved, "leftAlone": step.left_alone, "kept": step.kept}
+    return {"stays": {name: _truncate_list(texts) for name, texts in lists.items()}}
+
+
+def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str, Any]:
     return {
         **_build_id_fields(resource),
         "kind": resource.kind.value,
         "findings": [
             shorten(f"{c.path}: {c.notes[0]}", MAX_TEXT_LENGTH)
-            for c in resource.changes[:_MAX_ITEMS]
+            for c in resource.changes[:max_items]
             if c.notes
         ],
         "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
-    }
-
-
-def build_removal_entry(removal: RemovableResource, commands: ApproveCommand) -> dict[str, Any]:
-    """Build the entry that lists a resource's undeclared values and how each would be removed."""
-    return {
-        **_build_id_fields(removal),
-        "physicalId": shorten(removal.physical_id, MAX_NAME_LENGTH),
-        "items": [
-            {
-                **summarize_change(item.path, {"from": item.from_}, max_elements=_MAX_ITEMS),
-                **_build_rating_fields(removal.logical_id, item, commands),
-                "how": shorten(item.how, MAX_NAME_LENGTH),
-                "cannot": shorten(item.cannot, MAX_TEXT_LENGTH),
-            }
-            for item in removal.items[:_MAX_ITEMS]
-        ],
-        **_build_overflow_field(len(removal.items) - _MAX_ITEMS),
     }
 
 
@@ -112,27 +116,12 @@ def build_nested_input(stack: str, region: str) -> dict[str, str]:
     return {"stack": stack, "region": region, "reason": "Revert the drift in a nested stack"}
 
 
-def build_warning_entries(plan: PlanContent) -> list[dict[str, str]]:
-    """Build an entry for each of a plan's warnings, most severe first."""
-    return [
-        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
-        for name, text in list_plan_warnings(plan)
-    ]
-
-
-def build_decision_inputs(plan: PlanDocument) -> dict[str, Any]:
-    """Build `decide` inputs to paste. Only `approveAll` and `approveRemovals` remove undeclared values."""
-    approve = {"planId": plan.plan_id, "decision": "approve", "reason": "Reviewed the plan"}
-    changes, removals = select_bulk_paths(plan.plan)
-    example_ids = [*changes][:1]
-    inputs: dict[str, Any] = {}
-    if example_ids:
-        inputs["approve"] = approve
-        inputs["approveSome"] = {**approve, "resources": example_ids}
-    if removable_ids := [*removals]:
-        inputs["approveAll"] = {**approve, "removals": ALL}
-        inputs["approveRemovals"] = {**approve, "resources": example_ids, "removals": removable_ids[:1]}
-    return {**inputs, "reject": {**approve, "decision": "reject"}}
+def build_decision_inputs(plan_id: str) -> dict[str, Any]:
+    """Build the `decide` input to paste for each decision."""
+    return {
+        name: {"planId": plan_id[:SHORT_ID_LENGTH], "decision": name, "reason": "Reviewed the plan"}
+        for name in ("approve", "reject")
+    }
 
 
 def _build_id_fields(
@@ -144,31 +133,14 @@ def _build_id_fields(
     }
 
 
-def _build_rating_fields(logical_id: str, item: PlanItem, commands: ApproveCommand) -> dict[str, Any]:
-    fields = {
-        "severity": item.severity and item.severity.value,
-        "reason": shorten(item.reason, MAX_TEXT_LENGTH),
-        "details": shorten("; ".join(item.details), _MAX_DETAIL_LENGTH),
-        "dependents": shorten("; ".join(d.description for d in item.dependents), _MAX_DETAIL_LENGTH),
-        "safeguard": shorten(item.safeguard, MAX_TEXT_LENGTH),
-        "command": item.safeguard and shorten(commands.format(logical_id, item.path), _MAX_DETAIL_LENGTH),
-    }
-    return {name: text for name, text in fields.items() if text}
-
-
-def _build_change_fields(change: PlannedChange) -> dict[str, Any]:
-    sides = {"from": change.live, "to": change.recorded}
-    present = {name: value for name, value in sides.items() if value is not ABSENT}
-    return summarize_change(change.path, present, max_elements=_MAX_ITEMS)
+def _build_change_fields(item: PlanItem) -> dict[str, Any]:
+    sides = item.model_dump(include={"from_", "to"}, by_alias=True, exclude_unset=True)
+    return summarize_change(item.path or "(the resource)", sides, max_elements=_MAX_ITEMS)
 
 
 def _truncate_list(texts: Sequence[str]) -> list[str]:
     shown = [shorten(text, MAX_NAME_LENGTH) for text in texts[:_MAX_ITEMS]]
     return [*shown, f"and {len(texts) - _MAX_ITEMS:,} more"] if len(texts) > _MAX_ITEMS else shown
-
-
-def _build_overflow_field(number: int) -> dict[str, int]:
-    return {"changesMore": number} if number > 0 else {}
 
 
 def truncate_optional(text: str | None) -> str | None:

@@ -8,8 +8,9 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.remediation.approval.notification_fields import build_nested_input
+from driftwarden.remediation.approval.notification_fields import build_nested_input, format_count
 from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.reports.display import format_id
 
 _NESTED_ADVICE: Final = (
     "These nested stacks have drift or could not be compared. Request a revert with each input:"
@@ -22,13 +23,7 @@ _UNCHANGED_LABELS: Final = {
     "leftAlone": "live values that are not in the baseline",
     "kept": "properties whose recorded value is masked or cannot be resolved",
 }
-_INPUT_LABELS: Final = {
-    "approveAll": "approve all reverts and removals",
-    "approve": "approve all reverts, no removals",
-    "approveSome": "approve some resources",
-    "approveRemovals": "approve some reverts and removals",
-    "reject": "reject it",
-}
+_MAX_LINES_FOR_ONE_FINDING: Final = 20
 _STATUS_MESSAGES: Final = {
     "reverted": "all approved changes were reverted and verified by a rescan.",
     "appliedNotConfirmed": "all approved changes were applied, but some are not yet confirmed.",
@@ -43,16 +38,40 @@ _STATUS_MESSAGES: Final = {
 
 def render_approval_text(payload: dict[str, Any]) -> str:
     """Render an approval notification's JSON payload as plain text."""
-    sections = (_render_changes, _render_undeclared)
-    parts = (
-        _render_request,
-        _render_warnings,
-        *(reversed(sections) if payload["removalsFirst"] else sections),
-        _render_unchanged,
-        _render_refused,
-        _render_instructions,
-    )
-    return "\n".join(line for part in parts for line in part(payload))
+
+    def render(*, compact: bool) -> list[str]:
+        return [
+            *_render_request(payload),
+            *render_plan(payload, compact=compact),
+            *_render_instructions(payload),
+        ]
+
+    lines, is_single = render(compact=False), len(payload["scope"].get("findings", ())) == 1
+    return "\n".join(render(compact=True) if is_single and len(lines) > _MAX_LINES_FOR_ONE_FINDING else lines)
+
+
+def format_scope(scope: dict[str, Any]) -> str:
+    """Format what was requested, such as `2 findings`."""
+    if "findings" in scope:
+        return format_count(len(scope["findings"]), "finding")
+    return f"all drift, {'with' if scope['removals'] else 'without'} removals"
+
+
+def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[str]:
+    """Render the result of `build_plan_entries`. `compact` joins the warnings, and each list, in one line."""
+    warnings = [f"{entry['logicalId']}: WARNING: {entry['warning']}" for entry in payload["warnings"]]
+    yield from [" | ".join(warnings)] if compact and warnings else warnings
+    if hidden := payload["hidden"].get("warnings"):
+        yield f"... and {hidden:,} more warnings. Read the full plan, and approve with its complete plan id."
+    yield from ("", "WHAT WILL BE WRITTEN (live -> after the revert)")
+    for section in (name for name in payload if name in ("resources", "removals")):
+        for entry in payload[section]:
+            yield from _render_entry(entry, compact=compact)
+        yield from _render_omitted_by_kind(payload, section)
+    for entry in payload["refused"]:
+        yield f"NOT REVERTED: {entry['logicalId']} ({entry['type']}), {entry['kind']}: {entry['reason']}"
+        yield from (f"    {finding}" for finding in entry["findings"])
+    yield from _render_omitted_by_kind(payload, "refused")
 
 
 def render_outcome_text(payload: dict[str, Any]) -> str:
@@ -132,109 +151,42 @@ def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
 
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
+    actor, approvals = payload["requestedBy"], payload["decide"]["approvals"]
     yield (
-        f"A revert to the recorded values was requested for stack {payload['stack']} in {payload['region']} "
-        + f"(account {payload['account'] or 'unknown'}, source {payload['source']}). "
-        + "Nothing happens unless you approve it."
+        f"A revert was requested for stack {payload['stack']} in {payload['region']} (account "
+        f"{payload['account'] or 'unknown'}, source {payload['source']}): {format_scope(payload['scope'])}."
     )
-    yield ""
-    actor = payload["requestedBy"]
-    yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated'}; verify in CloudTrail"
+    yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated; see CloudTrail'}"
     yield f"Reason: {payload['reason'] or '(none given)'}"
-    yield f"Decide by {payload['expiresAt']}. After that the request expires and nothing is changed."
+    yield f"Decide by {payload['expiresAt']}. Nothing changes without {format_count(approvals, 'approval')}."
 
 
-def _render_warnings(payload: dict[str, Any]) -> Iterator[str]:
-    hidden = payload["hidden"].get("warnings", 0)
-    if payload["warnings"] or hidden:
-        yield from ("", "READ THIS FIRST")
-    yield from (f"  {entry['logicalId']}: WARNING: {entry['warning']}" for entry in payload["warnings"])
-    if hidden:
-        yield f"  ... and {hidden:,} more warnings. Read them in the plan. To approve the whole plan,"
-        yield '  acknowledge them by adding "digest" with the plan id to the input.'
-
-
-def _render_changes(payload: dict[str, Any]) -> Iterator[str]:
-    if not payload["resources"] and "resources" not in payload["omitted"]:
-        return
-    yield from ("", "WHAT WILL CHANGE (live -> recorded)")
-    for resource in payload["resources"]:
-        yield f"  {resource['logicalId']} ({resource['type']}, {resource['physicalId']})"
-        for change in resource["changes"]:
-            yield from _render_item(change)
-        if "changesMore" in resource:
-            yield f"    ... and {resource['changesMore']:,} more changes; see the plan"
-    yield from _render_omitted_by_kind(payload, "resources")
-
-
-def _render_item(item: dict[str, Any]) -> Iterator[str]:
-    yield from format_change_summary(item)
-    if "severity" in item:
-        yield f"      [{item['severity'].upper()}] {item.get('reason', '')}"
-    yield from (f"      {item[name]}" for name in ("details", "dependents") if name in item)
-    if "safeguard" in item:
-        yield f"      KEPT unless selected by path, because {item['safeguard']}: {item['command']}"
-
-
-def _render_undeclared(payload: dict[str, Any]) -> Iterator[str]:
-    if not payload["removals"] and "removals" not in payload["omitted"]:
-        return
-    yield from ("", "UNDECLARED VALUES (kept unless your decision lists them in removals)")
-    for removal in payload["removals"]:
-        yield f"  {removal['logicalId']} ({removal['type']}, {removal['physicalId']})"
-        for item in removal["items"]:
-            yield from _render_item(item)
-            method = (
-                f"cannot be removed: {item['cannot']}" if item["cannot"] else f"removable by {item['how']}"
-            )
-            yield f"      {method}"
-        if "changesMore" in removal:
-            yield f"    ... and {removal['changesMore']:,} more; see the plan"
-    yield from _render_omitted_by_kind(payload, "removals")
-
-
-def _render_unchanged(payload: dict[str, Any]) -> Iterator[str]:
-    lines = [
-        f"  {resource['logicalId']}: {meaning}: {', '.join(resource['stays'][name])}"
-        for resource in payload["resources"]
-        for name, meaning in _UNCHANGED_LABELS.items()
-        if resource["stays"][name]
-    ]
-    if lines:
-        yield from ("", "WHAT WILL NOT CHANGE", *lines)
-
-
-def _render_refused(payload: dict[str, Any]) -> Iterator[str]:
-    if not payload["refused"] and "refused" not in payload["omitted"]:
-        return
-    yield from ("", "WHAT CANNOT BE REVERTED")
-    for resource in payload["refused"]:
-        yield f"  {resource['logicalId']} ({resource['type']}), {resource['kind']}: {resource['reason']}"
-        yield from (f"    {finding}" for finding in resource["findings"])
-    yield from _render_omitted_by_kind(payload, "refused")
+def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
+    yield f"  {entry['logicalId']} ({entry['type']}, {entry['physicalId']})"
+    for item in entry.get("changes") or entry["items"]:
+        first, *elements = format_change_summary(item)
+        lines = [first + (f" ({item['how']})" if "how" in item else ""), *elements]
+        yield from [" ".join([lines[0], *map(str.strip, elements)])] if compact else lines
+        rating = f" [{item['severity'].upper()}]" if "severity" in item else ""
+        drift = f", reported as: {item['drift']}" if "drift" in item else ""
+        yield f"      Ends finding {item['id']}{rating}{drift}"
+        if "editedBy" in item:
+            yield f"      Edited by {item['editedBy']}, according to the scanner"
+        if notes := [item[name] for name in ("details", "dependents") if name in item]:
+            yield f"      {'; '.join(notes)}"
+    if "changesMore" in entry:
+        yield f"    ... and {entry['changesMore']:,} more; see the plan"
+    stays = {name: texts for name, texts in entry.get("stays", {}).items() if texts}
+    if kept := [f"{_UNCHANGED_LABELS[name]}: {', '.join(texts)}" for name, texts in stays.items()]:
+        yield f"    Not changed: {'; '.join(kept)}"
 
 
 def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
     decide = payload["decide"]
-    yield from ("", "HOW TO DECIDE")
-    if decide["approvals"] > 1:
-        yield f"  {decide['approvals']} different approvers must approve the same changes."
-    yield "  1. Open the decide state machine and choose Start execution:"
-    yield f"     {decide['console']}"
-    yield "  2. Paste one of these as the input, with your own reason:"
-    yield from (
-        f"     {f'{label}:':<36}{json.dumps(decide[name])}"
-        for name, label in _INPUT_LABELS.items()
-        if name in decide
-    )
-    yield '     To select individual changes, approve "resources": [{"logicalId": NAME, "paths": [PATH]}].'
-    yield "  The execution succeeds if your decision is accepted; otherwise it fails with the reason."
-    yield "  Or run one of these, with your own reason:"
-    yield from (
-        f"     {f'{_INPUT_LABELS[name]}:':<36}{command}" for name, command in payload["commands"].items()
-    )
-    yield from ("", "FULL PLAN", f"  {payload['plan']['uri']}", f"  {payload['plan']['console']}")
-    yield from ("", "THE REQUEST", f"  {payload['watch']}")
+    yield from ("", f"To decide, start {decide['console']} with your own reason in one of these inputs.")
+    yield from (f"  {name}: {json.dumps(decide[name])}" for name in ("approve", "reject"))
+    yield f"Or review and approve it in a terminal: {payload['commands']['approve']}"
+    yield f"Full plan: {payload['plan']['console']}"
 
 
 def _render_status(payload: dict[str, Any]) -> Iterator[str]:
@@ -267,7 +219,7 @@ def _render_remaining_drift(payload: dict[str, Any]) -> Iterator[str]:
     if payload["stillDrifted"]:
         yield from ("", "STILL DRIFTED")
     for entry in payload["stillDrifted"]:
-        yield f"  {RemainingDrift.model_validate(entry).description}"
+        yield f"  {RemainingDrift.model_validate(entry).description}{format_id(entry['id'])}"
     yield from _render_omitted(payload, "stillDrifted", "the outcome")
     if payload["notCompared"]:
         yield from ("", f"The rescan could not fully compare {payload['notCompared']:,} resource(s).")
@@ -302,7 +254,7 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
             "  - Fix the problems above, then request a new revert to create a new plan.",
         )
     if payload["kind"] in ("reverted", "appliedNotConfirmed") and payload["stillDrifted"]:
-        yield from ("", "NEXT STEP", "  - Request another revert to see which remaining drift can be undone.")
+        yield from ("", "NEXT STEP", "  - To undo a remaining finding, request a revert of its id.")
     if payload["kind"] == "expired" or (payload["kind"] == "stopped" and payload["again"]):
         yield from ("", "NEXT STEP", "  - Request the revert again if it is still needed.")
     if payload["again"]:

@@ -1,84 +1,66 @@
-"""Text and JSON output of a plan and its latest run."""
+"""Text and JSON output of plans and requests."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import sys
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.approval.client import PlanRecord
-from driftwarden.remediation.approval.documents import RunOutcome, SelectionEntry
-from driftwarden.remediation.approval.notification_fields import ApproveCommand
-from driftwarden.remediation.approval.notification_text import render_nested_advice
-from driftwarden.remediation.plan_models import PlanContent, PlannedChange, RevertStatus
-from driftwarden.remediation.risks import list_plan_warnings
-from driftwarden.remediation.text import list_item_notes
+from driftwarden.remediation.approval.client import PlanRecord, RequestSummary
+from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, SHORT_ID_LENGTH, RunOutcome
+from driftwarden.remediation.approval.notification_fields import build_plan_entries
+from driftwarden.remediation.approval.notification_text import format_scope, render_nested_advice, render_plan
+from driftwarden.remediation.approval.scope import describe_scope
+from driftwarden.remediation.plan_models import PlannedChange, RevertStatus
+from driftwarden.reports.display import format_id
 
 
 def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
-    """Return the record as a JSON object with `plan` and the nullable `run`, `decision` and `outcome`."""
+    """Return the record as a JSON object with `plan` and what is known about its latest run."""
     run = {"number": record.number, "execution": record.execution, "status": record.status}
     run |= {"failure": record.failure} if record.failure else {}
     return {
         "plan": record.plan.to_dict(),
+        "request": record.request.to_dict() if record.request else None,
         "run": run if record.number else None,
         "decision": record.decision.to_dict() if record.decision else None,
         "outcome": record.outcome.to_dict() if record.outcome else None,
     }
 
 
-def render_plan_record(record: PlanRecord, deployment: str = DEFAULT_DEPLOYMENT) -> Iterator[str]:
+def render_plan_record(record: PlanRecord) -> Iterator[str]:
     """Yield a revert plan's audit record as terminal lines, with control characters escaped."""
     content = record.plan.plan
     yield f"Plan {record.plan.plan_id}"
-    yield f"  for {_escape(content.stack)} in {content.region}, account {content.account} ({content.source}),"
-    origin = _escape(content.state.key) or "the deployed template"
+    stack = escape_controls(content.stack)
+    yield f"  for {stack} in {content.region}, account {content.account} ({content.source}),"
+    origin = escape_controls(content.state.key) or "the deployed template"
     yield f"  created {record.plan.planned_at} from {origin} ({content.state.etag})"
-    for logical_id, warning in list_plan_warnings(content):
-        yield f"  ! WARNING {_escape(logical_id)}: {_escape(warning)}"
-    commands = ApproveCommand(deployment, record.plan.plan_id)
-    sections = (_render_changes(content, commands), _render_undeclared(content, commands))
-    for section in reversed(sections) if content.removals_first else sections:
-        yield from section
-    if content.refused:
-        yield from ("", "Cannot be reverted:")
-    for refused in content.refused:
-        yield (
-            f"  {_escape(refused.logical_id)} ({refused.type}), {refused.kind.value}: "
-            f"{_escape(refused.reason)}"
-        )
-        yield from (_escape(f"    {c.path}: {note}") for c in refused.changes for note in c.notes)
+    yield f"Scope: {format_scope(describe_scope(content))}" if content.scope else OUTDATED_MESSAGE
+    if request := record.request:
+        actor = escape_controls(request.requested_by or "not stated")
+        yield f"Requested by: {actor} (self-reported), {request.requested_at}"
+        yield f"Reason: {escape_controls(request.reason)}"
+        yield f"Deadline: {request.expires_at or 'unknown'}"
+    yield from render_plan({**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}})
     yield from ("", *_render_run(record))
 
 
-def _render_changes(content: PlanContent, commands: ApproveCommand) -> Iterator[str]:
-    if content.resources:
-        yield from ("", "To revert (live -> recorded):")
-    for resource in content.resources:
-        yield f"  {_escape(resource.logical_id)} ({resource.type}, {_escape(resource.physical_id)})"
-        for change in resource.changes:
-            yield f"    {_format_change(change)}"
-            yield from list_item_notes(resource.logical_id, change, commands.format)
-        if unchanged := (*resource.preserved, *resource.left_alone, *resource.kept):
-            yield f"    unchanged: {_escape(', '.join(unchanged))}"
-
-
-def _render_undeclared(content: PlanContent, commands: ApproveCommand) -> Iterator[str]:
-    if content.removals:
-        yield from ("", "Undeclared values (kept unless a decision lists them in removals):")
-    for removal in content.removals:
-        yield f"  {_escape(removal.logical_id)} ({removal.type}, {_escape(removal.physical_id)})"
-        for item in removal.items:
-            method = f"cannot be removed: {item.cannot}" if item.cannot else f"removable by {item.how}"
-            yield f"    {_escape(item.path)}: {format_excerpt(item.from_)}; {_escape(method)}"
-            yield from list_item_notes(removal.logical_id, item, commands.format)
-
-
-def _format_selection(entry: SelectionEntry) -> str:
-    return _escape(entry if isinstance(entry, str) else f"{entry.logical_id}: {', '.join(entry.paths)}")
+def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
+    """Yield two terminal lines for each request."""
+    for request in requests:
+        deadline = f" until {request.expires_at}" if request.status == "open" and request.expires_at else ""
+        scope = f": {format_scope(request.scope)}" if request.scope else ""
+        stack = escape_controls(f"{request.stack} ({request.region})")
+        yield f"{request.plan_id[:SHORT_ID_LENGTH]}  {request.status}{deadline}  {stack}{scope}"
+        yield escape_controls(
+            f"    {request.requested_at} by {request.requested_by or 'not stated'}: {request.reason}"
+        )
+    if not requests:
+        yield "No revert was requested in the last 90 days."
 
 
 def _render_run(record: PlanRecord) -> Iterator[str]:
@@ -87,13 +69,11 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
         return
     yield f"Run {record.number}: {record.status} ({record.execution})"
     if failure := (record.outcome and record.outcome.error) or record.failure:
-        yield f"  Reason: {_escape(failure)}"
+        yield f"  Cause: {escape_controls(failure)}"
     if record.decision:
-        actor = record.decision.decided_by or "not stated"
-        yield f"Decision: {record.decision.decision} at {record.decision.decided_at} by {_escape(actor)}"
-        yield f"  {_escape(record.decision.reason)}"
-        yield from (f"  revert {_format_selection(entry)}" for entry in record.decision.resources)
-        yield from (f"  remove {_format_selection(entry)}" for entry in record.decision.removals)
+        actor = escape_controls(record.decision.decided_by or "not stated")
+        yield f"Decision: {record.decision.decision} at {record.decision.decided_at} by {actor}"
+        yield f"  {escape_controls(record.decision.reason)}"
     if record.outcome:
         yield from _render_outcome(record.outcome)
 
@@ -103,18 +83,18 @@ def _render_outcome(outcome: RunOutcome) -> Iterator[str]:
     verification = outcome.verification
     unverified = {e.logical_id: e.reason for e in verification.resources} if verification else {}
     for result in outcome.results:
-        reason = f": {_escape(result.reason)}" if result.reason else ""
-        yield f"  {_escape(result.logical_id)}: {result.status.value}{reason}"
+        reason = f": {escape_controls(result.reason)}" if result.reason else ""
+        yield f"  {escape_controls(result.logical_id)}: {result.status.value}{reason}"
         yield from (f"    still to change: {_format_change(change)}" for change in result.remaining)
         problem = unverified.get(result.logical_id, "the rescan did not finish")
         if result.status is RevertStatus.REVERTED and problem:
-            yield f"    not verified: {_escape(problem)}"
+            yield f"    not verified: {escape_controls(problem)}"
     if outcome.follow_ups:
         yield "Not in effect until you take these steps:"
-        yield from (f"  - {_escape(step)}" for step in outcome.follow_ups)
+        yield from (f"  - {escape_controls(step)}" for step in outcome.follow_ups)
     if verification and verification.still_drifted:
         yield "Still drifted:"
-        yield from (f"  {entry.description}" for entry in verification.still_drifted)
+        yield from (f"  {entry.description}{format_id(entry.id)}" for entry in verification.still_drifted)
     if verification and verification.nested_stacks:
         yield render_nested_advice(verification.nested_stacks, verification.region)
 
@@ -123,8 +103,4 @@ def _format_change(change: PlannedChange) -> str:
     live, recorded = (
         "(nothing)" if side is ABSENT else format_excerpt(side) for side in (change.live, change.recorded)
     )
-    return f"{_escape(change.path)}: {live} -> {recorded}"
-
-
-def _escape(text: str) -> str:
-    return escape_controls(text)
+    return f"{escape_controls(change.path)}: {live} -> {recorded}"

@@ -10,14 +10,8 @@ from driftwarden.remediation.approval.console_links import build_state_machine_u
 from driftwarden.remediation.approval.documents import PlanDocument
 from driftwarden.remediation.approval.masked_values import MaskedValueDigests
 from driftwarden.remediation.approval.notification import NotificationLinks
-from driftwarden.remediation.approval.notification_fields import (
-    ApproveCommand,
-    build_decision_inputs,
-    build_refused_entry,
-    build_removal_entry,
-    build_resource_entry,
-    build_warning_entries,
-)
+from driftwarden.remediation.approval.notification_fields import build_decision_inputs, build_plan_entries
+from driftwarden.remediation.approval.scope import describe_scope
 
 MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
@@ -29,38 +23,36 @@ def build_review(
     """Summarize a redacted plan within the Step Functions payload limit.
 
     Returns:
-        The `warnings`, `resources`, `removals` and `refused` entries that fit, most severe first;
+        The request's `scope`; the `warnings`, `resources`, `removals` and `refused` entries that fit;
         `omitted`, the number left out of each list; the inputs for the `decide` state machine; and
         `maskedValues`, if there are any, for the executor.
     """
-    content = plan.plan
-    commands = ApproveCommand(links.deployment, plan.plan_id)
-    changes = {"resources": (build_resource_entry(entry, commands) for entry in content.resources)}
-    removals = {"removals": (build_removal_entry(entry, commands) for entry in content.removals)}
-    lists, omitted = _truncate_lists(
-        {
-            "warnings": build_warning_entries(content),
-            **(removals | changes if content.removals_first else changes | removals),
-            "refused": map(build_refused_entry, content.refused),
-        }
-    )
+    lists, omitted = _truncate_lists(build_plan_entries(plan.plan, {}))
     instructions = (
         "Open decideConsole, choose Start execution, and paste one of the decisions with your own reason."
     )
     if omitted:
         instructions += " This summary is incomplete: read fullPlan first."
     if "warnings" in omitted:
-        instructions += ' To approve the whole plan, add "digest" with the plan id to the input.'
+        instructions += " To approve it, use the complete plan id."
     return {
+        "scope": describe_scope(plan.plan),
         **lists,
         "omitted": omitted,
         "instructions": instructions,
         "requiredApprovals": links.approvals,
-        "decisions": build_decision_inputs(plan),
+        "timeoutSeconds": links.timeout_seconds,
+        "decisions": build_decision_inputs(plan.plan_id),
         "decideConsole": build_state_machine_url(links.decide),
         "fullPlan": links.document.console_url,
         **({"maskedValues": masked_values.model_dump(mode="json")} if masked_values.key else {}),
     }
+
+
+def get_scope(run_input: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Return the `scope` of a run's review, or None if version 0.2.0 started the run."""
+    scope: dict[str, Any] | None = run_input.get("review", {}).get("scope")
+    return scope
 
 
 def _truncate_lists(lists: Mapping[str, Iterable[Any]]) -> tuple[dict[str, list[Any]], dict[str, int]]:

@@ -11,7 +11,6 @@ from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import (
     AlreadyDecided,
     ApprovalExpired,
-    NotInPlan,
     PlanMismatch,
     UnknownPlan,
     UsageError,
@@ -20,23 +19,16 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import (
     SCHEMA_VERSION,
+    SHORT_ID_LENGTH,
     ApprovalRequest,
     Decision,
     DecisionType,
     PlanDocument,
     ResourceResult,
     RunStatus,
-    SelectionEntry,
     Verification,
     VerificationStatus,
     VerifiedResource,
-)
-from driftwarden.remediation.approval.selection import (
-    ALL,
-    ApprovedSelection,
-    is_same_selection,
-    resolve_selection,
-    select_paths,
 )
 from driftwarden.remediation.plan_models import (
     PlanContent,
@@ -82,13 +74,12 @@ def validate_plan(document: PlanDocument, plan_id: str, ref: StackRef) -> PlanDo
 class DecisionRequest:
     """A submitted approval, rejection or cancellation, before validation against the plan."""
 
+    plan_id: str
+    """The id as submitted, which may be short."""
     decision: DecisionType
-    selection: ApprovedSelection
     reason: str
     decided_by: str | None
     execution: str
-    digest: str | None = None
-    """The plan id again, to acknowledge warnings that the notification omitted."""
 
 
 def is_expired(approval: ApprovalRequest, now: datetime) -> bool:
@@ -109,26 +100,23 @@ def build_decision(
 
     Raises:
         ApprovalExpired: The deadline has passed.
-        NotInPlan: A selected resource or path is not in the plan.
-        UsageError: The selection is invalid, or omitted warnings were not acknowledged.
+        UnknownPlan: An approval has no plan.
+        UsageError: Warnings were omitted, and the complete plan id does not acknowledge them.
     """
     if is_expired(approval, now):
         raise ApprovalExpired(
             f"The request for plan {approval.plan_id} expired at {approval.expires_at}; nothing was "
             "changed. Request the revert again."
         )
-    selection = request.selection
-    approves_all = request.decision == "approve" and (
-        selection.resources is None or selection.removals == ALL
-    )
-    hidden_count = approval.hidden_warnings if approves_all else 0
-    if hidden_count and request.digest != approval.plan_id:
+    is_approval = request.decision == "approve"
+    if is_approval and plan is None:
+        raise UnknownPlan("The plan is missing, so it cannot be approved.")
+    if is_approval and approval.hidden_warnings and request.plan_id != approval.plan_id:
         raise UsageError(
-            f"The notification or console omitted {hidden_count} warnings of plan {approval.plan_id}. "
-            f"Read them in the plan, "
-            f'then approve all of it with "digest": "{approval.plan_id}" in the input, or name the resources.'
+            f"The notification or console omitted {approval.hidden_warnings} warnings. Read them in the full "
+            "plan, then approve it with the complete plan id that it contains."
         )
-    resources, removals = _resolve_request(plan, request)
+    resources, removals = _list_logical_ids(plan.plan) if plan and is_approval else ([], [])
     return Decision(
         schema_version=SCHEMA_VERSION,
         plan_id=approval.plan_id,
@@ -146,11 +134,6 @@ def build_decision(
     )
 
 
-def is_same_decision(existing: Decision, request: DecisionRequest) -> bool:
-    """Return whether a request repeats the stored decision."""
-    return existing.decision == request.decision and _is_compatible(request.selection, existing)
-
-
 def matches_execution_input(
     decision: Decision, execution_input: Mapping[str, Any], *, by_approver: bool
 ) -> bool:
@@ -161,46 +144,23 @@ def matches_execution_input(
         execution_input: Parsed input of that execution.
         by_approver: True for a `decide` execution; False for `revert`, which may only cancel.
     """
-    if not by_approver:
-        return decision.decision == "cancel" and execution_input.get("cancel") == decision.plan_id
-    selection = ApprovedSelection.from_input(execution_input)
-    return (
-        (execution_input.get("planId"), execution_input.get("decision"))
-        == (decision.plan_id, decision.decision)
-        and decision.decision != "cancel"
-        and selection is not None
-        and _is_compatible(selection, decision)
-    )
-
-
-def _is_compatible(selection: ApprovedSelection, decision: Decision) -> bool:
-    """Compare the explicitly listed entries. Checking an "all" selection would require the plan."""
-    resources_match = selection.resources is None or is_same_selection(
-        selection.resources, decision.resources
-    )
-    return resources_match and (
-        selection.removals == ALL or is_same_selection(selection.removals, decision.removals)
-    )
-
-
-def matches_approved_selection(
-    decision: Decision, plan: PlanDocument, execution_input: Mapping[str, Any]
-) -> bool:
-    """Return whether the decision lists exactly what the execution input selects from the plan.
-
-    Args:
-        decision: The stored approval, which may have been tampered with.
-        plan: The plan that it approves.
-        execution_input: Parsed input of the `decide` execution. An invalid selection gives False.
-    """
-    selection = ApprovedSelection.from_input(execution_input)
-    try:
-        return selection is not None and resolve_selection(plan.plan, selection) == (
-            decision.resources,
-            decision.removals,
-        )
-    except (NotInPlan, UsageError):
+    prefix = str(execution_input.get("planId" if by_approver else "cancel"))
+    if len(prefix) < SHORT_ID_LENGTH or not decision.plan_id.startswith(prefix):
         return False
+    if not by_approver:
+        return decision.decision == "cancel"
+    # The recorder refuses any other field, which could be meant to narrow the approval.
+    is_valid = execution_input.keys() <= {"planId", "decision", "reason", "decidedBy"}
+    return is_valid and execution_input.get("decision") == decision.decision != "cancel"
+
+
+def matches_plan(decision: Decision, plan: PlanDocument) -> bool:
+    """Return whether a stored approval lists exactly the resources of its plan."""
+    return (decision.resources, decision.removals) == _list_logical_ids(plan.plan)
+
+
+def _list_logical_ids(plan: PlanContent) -> tuple[list[Any], list[Any]]:
+    return sorted(s.logical_id for s in plan.resources), sorted(r.logical_id for r in plan.removals)
 
 
 def build_already_decided_error(existing: Decision, *, delivered_now: bool = False) -> AlreadyDecided:
@@ -217,20 +177,6 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
         f"({existing.execution}). That decision stands.{delivery_note} For another one, "
         f"request the revert again."
     )
-
-
-def _resolve_request(
-    plan: PlanDocument | None, request: DecisionRequest
-) -> tuple[list[SelectionEntry], list[SelectionEntry]]:
-    if request.decision == "approve":
-        if plan is None:
-            raise UnknownPlan("The plan is missing, so it cannot be approved.")
-        return resolve_selection(plan.plan, request.selection)
-    if request.selection.resources is not None or request.selection.removals:
-        raise UsageError(
-            "A rejection applies to the whole plan. To revert only some resources, approve those."
-        )
-    return [], []
 
 
 def is_unchanged(before: PlanEntry, current: PlanEntry) -> bool:
@@ -263,13 +209,13 @@ def verify_resources(
 
     Args:
         decision: The approval that was executed.
-        current: A plan created after the revert. Approved changes that it still lists count as drift.
+        current: A plan of the same scope, created after the revert. What it still lists counts as drift.
         reverted: Whether the scan behind that plan read the planned values, by logical id.
     """
     unread = {
         r.logical_id: r for r in current.refused if r.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)
     }
-    still_drifted, still_undeclared = select_paths(current, decision.resources, decision.removals)
+    still_drifted, still_undeclared = _list_logical_ids(current)
     results = []
     for name in decision.logical_ids:
         status, reason = VerificationStatus.IN_SYNC, ""

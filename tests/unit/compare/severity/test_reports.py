@@ -47,10 +47,10 @@ def test_text_report_is_ordered_by_severity() -> None:
     assert lines.index("  CRITICAL") < lines.index("  ~ Zrole (AWS::IAM::Role)")
     assert lines.index("  MEDIUM") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
     assert lines.index("  CRITICAL") < lines.index("  MEDIUM")
-    assert (
+    rating = (
         "        critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15] (undeclared)"
-        in lines
     )
+    assert any(line.startswith(f"{rating}, id ") for line in lines)
 
 
 def test_json_severities_are_ordered_by_level() -> None:

@@ -20,7 +20,6 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.notification import NotificationLinks
 from driftwarden.remediation.approval.rules import DecisionRequest, build_decision, build_plan_document
-from driftwarden.remediation.approval.selection import ApprovedSelection
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
 
@@ -102,11 +101,11 @@ def approval(plan: PlanDocument) -> Callable[..., ApprovalRequest]:
 
 
 @pytest.fixture
-def decision_request() -> Callable[..., DecisionRequest]:
-    def make(decision: Any = "approve", **selection: Any) -> DecisionRequest:
+def decision_request(plan: PlanDocument) -> Callable[..., DecisionRequest]:
+    def make(decision: Any = "approve", digits: int = 12) -> DecisionRequest:
         return DecisionRequest(
             decision=decision,
-            selection=ApprovedSelection.model_validate(selection),
+            plan_id=plan.plan_id[:digits],
             reason="fine",
             decided_by="bob",
             execution=EXECUTION,

@@ -15,7 +15,6 @@ from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.core.errors import ConfigurationError, GateError
 from driftwarden.remediation.approval.client import ApprovalClient, GateResources
-from tests.support.cli import invoke_cli
 
 MACHINES = {
     name: f"arn:aws:states:eu-central-1:1:stateMachine:Driftwarden-{name}"
@@ -69,7 +68,9 @@ def make_client() -> Callable[[FakeService], ApprovalClient]:
 
 def test_request_starts_revert_and_returns_plan(make_client: Callable[[FakeService], ApprovalClient]) -> None:
     service = FakeService(status="SUCCEEDED", output=json.dumps({"plan": {"planId": "p"}}))
-    assert make_client(service).request("Shop", "eu-central-1", "undo") == {"planId": "p"}
+    assert make_client(service).request({"stack": "Shop", "region": "eu-central-1"}, "undo") == {
+        "planId": "p"
+    }
     assert service.started == [
         (
             MACHINES["revert"],
@@ -83,17 +84,11 @@ def test_request_starts_revert_and_returns_plan(make_client: Callable[[FakeServi
     ]
 
 
-@pytest.mark.parametrize("resources", [None, ["Orders"]])
-def test_decision_includes_caller(
-    make_client: Callable[[FakeService], ApprovalClient], resources: list[str] | None
-) -> None:
+def test_decision_includes_caller(make_client: Callable[[FakeService], ApprovalClient]) -> None:
     service = FakeService(status="SUCCEEDED", output=json.dumps({"decision": "approve"}))
-    make_client(service).decide("p", "approve", reason="fine", resources=resources)
-    ((machine, execution_input),) = service.started
-    assert machine == MACHINES["decide"]
-    assert execution_input.get("resources") == resources
-    assert ("resources" in execution_input) is (resources is not None)
-    assert execution_input["decidedBy"] == "arn:aws:iam::1:user/ann"
+    make_client(service).decide("p", "approve", reason="fine")
+    sent = {"planId": "p", "decision": "approve", "reason": "fine", "decidedBy": "arn:aws:iam::1:user/ann"}
+    assert service.started == [(MACHINES["decide"], sent)]
 
 
 def test_lambda_error_message_is_reported(make_client: Callable[[FakeService], ApprovalClient]) -> None:
@@ -132,35 +127,6 @@ def test_cancel_sends_plan_id_and_reason(make_client: Callable[[FakeService], Ap
     assert service.started == [(MACHINES["revert"], execution_input)]
 
 
-@pytest.mark.parametrize("digest", [None, "p"])
-def test_digest_is_sent_only_if_given(
-    make_client: Callable[[FakeService], ApprovalClient], digest: str | None
-) -> None:
-    service = FakeService(status="SUCCEEDED", output="{}")
-    make_client(service).decide("p", "approve", reason="read it", digest=digest)
-    ((_, execution_input),) = service.started
-    assert execution_input.get("digest") == digest
-    assert ("digest" in execution_input) is (digest is not None)
-
-
-@pytest.mark.parametrize(("digest", "sent"), [("ab12", "ab12" * 16), ("cd34", "cd34"), (None, None)])
-def test_cli_expands_a_digest_that_repeats_the_prefix(
-    make_client: Callable[[FakeService], ApprovalClient],
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
-    digest: str | None,
-    sent: str | None,
-) -> None:
-    service = FakeService(status="SUCCEEDED", output="{}")
-    monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: make_client(service))
-    monkeypatch.setattr(ApprovalClient, "expand_plan_id", lambda _, prefix: prefix * 16)
-    options = ["--digest", digest] if digest else []
-    result = invoke_cli(capsys, "revert", "approve", "ab12", "--reason", "read it", "--json", *options)
-    assert result.status == 0, result.err
-    ((_, execution_input),) = service.started
-    assert (execution_input["planId"], execution_input.get("digest")) == ("ab12" * 16, sent)
-
-
 def test_retried_start_reuses_execution_name() -> None:
     client = boto3.client("stepfunctions", region_name="eu-central-1", **KEYS)
     sent: list[dict[str, Any]] = []
@@ -179,7 +145,7 @@ def test_retried_start_reuses_execution_name() -> None:
         retrying_client=lambda name, region=None: client if name != "sts" else service
     )
     ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES)).request(
-        "Shop", "eu-central-1", "x"
+        {"stack": "Shop"}, "x"
     )
     assert sent[0]["name"] == sent[1]["name"]
 
@@ -187,5 +153,5 @@ def test_retried_start_reuses_execution_name() -> None:
 def test_requests_get_distinct_execution_names(make_client: Callable[[FakeService], ApprovalClient]) -> None:
     service = FakeService(status="SUCCEEDED", output=json.dumps({"plan": {}}))
     for _ in range(2):
-        make_client(service).request("Shop", "eu-central-1", "undo")
+        make_client(service).request({"stack": "Shop", "region": "eu-central-1"}, "undo")
     assert len(set(service.names)) == 2

@@ -9,7 +9,6 @@ from typing import Any
 
 import jsonschema
 import pytest
-from pydantic import ValidationError
 
 from driftwarden.remediation.approval.documents import (
     DOCUMENT_MODELS,
@@ -19,7 +18,6 @@ from driftwarden.remediation.approval.documents import (
     ResourceResult,
     RunOutcome,
     RunStatus,
-    SelectedPaths,
     Verification,
     VerificationStatus,
     render_schema,
@@ -79,8 +77,3 @@ def test_documents_validate_and_round_trip(
 def test_absent_value_is_omitted(result: Callable[..., ResourceResult]) -> None:
     built = result("Orders", remaining=[{"path": "P", "to": None}])
     assert json.loads(built.to_json_bytes())["remaining"] == [{"path": "P", "to": None}]
-
-
-def test_unknown_field_in_a_selection_is_rejected() -> None:
-    with pytest.raises(ValidationError):
-        SelectedPaths.model_validate({"logicalId": "Orders", "paths": ["Tags"], "except": ["Tags.team"]})

@@ -53,7 +53,7 @@ class TestApprovalNotification:
     def test_text_includes_request_changes_and_instructions(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks
     ) -> None:
-        text = build_approval_notification(approval(), plan, links).text
+        text = build_approval_notification(approval(), plan, links, {}).text
         for part in (
             "stack Shop in eu-central-1 (account 111122223333, source cdkd)",
             "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
@@ -62,9 +62,9 @@ class TestApprovalNotification:
             "Orders (AWS::SQS::Queue, https://sqs/orders)",
             "VisibilityTimeout: 120 -> 30",
             "Events (AWS::SNS::Topic), deleted: the resource was deleted",
-            json.dumps({"planId": plan.plan_id, "decision": "approve", "reason": "Reviewed the plan"}),
+            json.dumps({"planId": plan.plan_id[:12], "decision": "approve", "reason": "Reviewed the plan"}),
             f"#/statemachines/view/{links.decide}",
-            "s3://reports/plans/Shop/p.json",
+            links.document.console_url,
         ):
             assert part in text
 
@@ -75,7 +75,7 @@ class TestApprovalNotification:
             "Orders", warnings=["messages are lost"], preserved=["AmazonECSManaged"], kept=["P"]
         )
         plan = build_plan_document(content(resources=[payload]), now=NOW)
-        text = build_approval_notification(approval(plan_id=plan.plan_id), plan, links).text
+        text = build_approval_notification(approval(plan_id=plan.plan_id), plan, links, {}).text
         assert "WARNING: messages are lost" in text
         assert "tags that AWS services wrote: AmazonECSManaged" in text
         assert "masked or cannot be resolved: P" in text
@@ -86,22 +86,48 @@ class TestApprovalNotification:
         same = [{"Port": number} for number in range(40)]
         change = {"path": "Rules", "from": [*same, {"Port": 666}], "to": same}
         plan = build_plan_document(content(resources=[make_resource("Orders", changes=[change])]), now=NOW)
-        assert '- {"Port":666}' in build_approval_notification(approval(), plan, links).text
+        assert '- {"Port":666}' in build_approval_notification(approval(), plan, links, {}).text
+
+    def test_one_finding_never_needs_more_than_twenty_lines(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        change = {
+            "path": "Rules",
+            "from": [{"Port": number} for number in range(40)],
+            "to": [{"Port": -number} for number in range(40)],
+            "severity": "high",
+            "reason": "requests no longer require authorization",
+            "details": ["one", "two"],
+            "dependents": [{"path": "Other", "to": 1, "reason": "it must"}],
+        }
+        warnings = [f"warning {number}" for number in range(9)]
+        step = make_resource("Orders", changes=[change], warnings=warnings, kept=["P"], preserved=["T"])
+        refused = make_refusal("Orders", kind="notCompared")
+        plan = content(resources=[step], refused=[refused], scope={"paths": {"Orders": ["Rules"]}})
+        editors = {(finding := plan.get_finding_id("Orders", "Rules")): "zoe\nand more"}
+        text = build_approval_notification(
+            approval(), build_plan_document(plan, now=NOW), links, editors
+        ).text
+        assert len(text.splitlines()) <= 20
+        assert all(warning in text for warning in warnings)
+        assert f"Ends finding {finding} [HIGH], reported as: requests no longer" in text
 
     def test_task_token_is_excluded(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks
     ) -> None:
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         assert "the-task-token" not in notification.to_sns_message() + notification.subject
 
     def test_a_hostile_name_cannot_forge_lines(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
-        evil = "Orders\n\nWHAT WILL CHANGE\n  nothing\u202e"
+        evil = "Orders\n\nWHAT WILL BE WRITTEN\n  nothing\u202e"
         plan = build_plan_document(content(resources=[make_resource(evil)]), now=NOW)
-        notification = build_approval_notification(approval(reason="fine\nApproved by: boss"), plan, links)
+        notification = build_approval_notification(
+            approval(reason="fine\nApproved by: boss"), plan, links, {}
+        )
         assert "\u202e" not in notification.text
-        assert notification.text.count("WHAT WILL CHANGE (live") == 1
+        assert notification.text.count("WHAT WILL BE WRITTEN (live") == 1
         assert not [line for line in notification.text.splitlines() if line.startswith("Approved by")]
 
     @pytest.mark.slow
@@ -119,16 +145,16 @@ class TestApprovalNotification:
             ),
             now=NOW,
         )
-        notification = build_approval_notification(approval(reason="z" * 2000), plan, links)
+        notification = build_approval_notification(approval(reason="z" * 2000), plan, links, {})
         assert len(notification.to_sns_message().encode()) < SNS_LIMIT
         assert "see the plan" in notification.text
-        assert json.loads(notification.json)["decide"]["approve"]["planId"] == plan.plan_id
+        assert json.loads(notification.json)["decide"]["approve"]["planId"] == plan.plan_id[:12]
 
     def test_three_hundred_resources_are_all_shown(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
         plan = build_plan_document(content(resources=[make_resource(f"R{n}") for n in range(300)]), now=NOW)
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         assert len(json.loads(notification.json)["resources"]) == 300
         assert "R299 (AWS::SQS::Queue" in notification.text
 
@@ -139,7 +165,7 @@ class TestApprovalNotification:
         plan = build_plan_document(
             content(resources=[make_resource(f"R{n}", changes=changes) for n in range(300)]), now=NOW
         )
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         size = len(notification.to_sns_message().encode())
         shown = len(json.loads(notification.json)["resources"])
         assert size < SNS_LIMIT
@@ -153,12 +179,12 @@ class TestApprovalNotification:
             make_resource(f"Z{n:03}", changes=long, warnings=[f"Z{n:03} is emptied"]) for n in range(40)
         ]
         plan = build_plan_document(content(resources=[*without_warnings, *with_warnings]), now=NOW)
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         payload = json.loads(notification.json)
         assert [warning["warning"] for warning in payload["warnings"]] == [
             f"Z{n:03} is emptied" for n in range(40)
         ]
-        assert notification.text.index("Z039 is emptied") < notification.text.index("WHAT WILL CHANGE")
+        assert notification.text.index("Z039 is emptied") < notification.text.index("WHAT WILL BE WRITTEN")
         assert payload["resources"][0]["logicalId"] == plan.plan.resources[0].logical_id
         assert count_hidden_warnings(notification) == 0
 
@@ -171,7 +197,7 @@ class TestApprovalNotification:
         resources = [make_resource(f"R{n}", changes=long, type=kinds[n % 2]) for n in range(400)]
         refused = [make_refusal(f"X{n}", reason="r" * 900) for n in range(400)]
         plan = build_plan_document(content(resources=resources, refused=refused), now=NOW)
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         payload = json.loads(notification.json)
         assert sum(payload["hidden"]["resources"].values()) == 400 - len(payload["resources"])
         assert set(payload["hidden"]["resources"]) == set(kinds)
@@ -183,16 +209,16 @@ class TestApprovalNotification:
     ) -> None:
         warned = [make_resource(f"R{n}", warnings=[f"{i:03}" * 200 for i in range(30)]) for n in range(300)]
         plan = build_plan_document(content(resources=warned), now=NOW)
-        notification = build_approval_notification(approval(), plan, links)
+        notification = build_approval_notification(approval(), plan, links, {})
         payload = json.loads(notification.json)
         assert count_hidden_warnings(notification) == 9000 - len(payload["warnings"])
         assert len(notification.to_sns_message().encode()) > MAX_BYTES * 0.99
-        assert 'adding "digest"' in notification.text
+        assert "complete plan id" in notification.text
 
     def test_reminder_has_its_own_kind(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks
     ) -> None:
-        notification = build_reminder_notification(approval(), plan, links)
+        notification = build_reminder_notification(approval(), plan, links, {})
         assert notification.attributes["kind"] == json.loads(notification.json)["kind"] == "approvalReminder"
         assert notification.subject.endswith("2 resources still to approve")
 
@@ -200,7 +226,7 @@ class TestApprovalNotification:
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
         plan = build_plan_document(content(stack="Größe" * 60), now=NOW)
-        subject = build_approval_notification(approval(), plan, links).subject
+        subject = build_approval_notification(approval(), plan, links, {}).subject
         assert len(subject) <= 100
         assert subject.isascii()
         assert subject.endswith("eu-central-1: 2 resources to approve")

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from driftwarden.core.answer import Answer
-from driftwarden.core.errors import ApprovalExpired, NotInPlan, PlanMismatch, UsageError
+from driftwarden.core.errors import ApprovalExpired, PlanMismatch, UsageError
 from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import (
     ApprovalRequest,
@@ -118,43 +118,21 @@ class TestDecision:
             "Returns",
         ]
 
-    def test_selection_is_deduplicated(
-        self, approval: Make, plan: PlanDocument, decision_request: Make
-    ) -> None:
-        submitted = decision_request(resources=["Returns", "Returns"])
-        assert build_decision(approval(), plan, submitted, now=NOW).resources == ["Returns"]
-
-    def test_refused_resource_cannot_be_approved(
-        self, approval: Make, plan: PlanDocument, decision_request: Make
-    ) -> None:
-        with pytest.raises(NotInPlan, match="cannot revert: Events"):
-            build_decision(approval(), plan, decision_request(resources=["Events"]), now=NOW)
-
-    def test_unknown_resource_is_rejected(
-        self, approval: Make, plan: PlanDocument, decision_request: Make
-    ) -> None:
-        with pytest.raises(NotInPlan, match="Invoices"):
-            build_decision(approval(), plan, decision_request(resources=["Orders", "Invoices"]), now=NOW)
-
-    def test_hidden_warnings_require_digest_to_approve_all(
+    def test_hidden_warnings_require_the_complete_id(
         self, approval: Make, plan: PlanDocument, decision_request: Make
     ) -> None:
         truncated = approval(hidden_warnings=3)
-        with pytest.raises(UsageError, match=f'3 warnings .* "digest": "{plan.plan_id}"'):
+        with pytest.raises(UsageError, match=r"3 warnings.* complete plan id"):
             build_decision(truncated, plan, decision_request(), now=NOW)
-        acknowledged = replace(decision_request(), digest=plan.plan_id)
+        acknowledged = decision_request(digits=64)
         assert build_decision(truncated, plan, acknowledged, now=NOW).resources == ["Orders", "Returns"]
-        assert build_decision(truncated, plan, decision_request(resources=["Orders"]), now=NOW).resources == [
-            "Orders"
-        ]
         assert build_decision(truncated, None, decision_request("reject"), now=NOW).resources == []
 
     @pytest.mark.parametrize(
         ("execution_input", "by_approver", "expected"),
         [
             ({"decision": "approve"}, True, True),
-            ({"decision": "approve", "resources": None}, True, True),
-            ({"decision": "approve", "resources": ["Returns", "Orders"]}, True, True),
+            ({"decision": "approve", "planId": ""}, True, False),
             ({"decision": "approve", "resources": ["Orders"]}, True, False),
             ({"decision": "reject"}, True, False),
             ({"decision": "approve", "planId": "0" * 64}, True, False),
@@ -177,8 +155,6 @@ class TestDecision:
         self, approval: Make, plan: PlanDocument, decision_request: Make
     ) -> None:
         assert build_decision(approval(), plan, decision_request("reject"), now=NOW).resources == []
-        with pytest.raises(UsageError):
-            build_decision(approval(), plan, decision_request("reject", resources=["Orders"]), now=NOW)
 
     def test_request_expires_exactly_at_deadline(
         self, approval: Make, plan: PlanDocument, decision_request: Callable[..., DecisionRequest]

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.answer import YES, Answer
-from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UsageError
+from driftwarden.core.errors import ApprovalExpired, UnknownPlan
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.remediation.approval.documents import (
     Decision,
@@ -22,9 +22,8 @@ from driftwarden.remediation.approval.rules import (
     build_plan_document,
     describe_plan_change,
     determine_run_status,
-    is_same_decision,
-    matches_approved_selection,
     matches_execution_input,
+    matches_plan,
     reconcile_results,
     verify_resources,
 )
@@ -50,7 +49,7 @@ def test_decision_records_its_author_source_and_removals(
     approval: Make, plan: PlanDocument, decision_request: Make
 ) -> None:
     pending = approval(source=SourceKind.CLOUDFORMATION)
-    stored = build_decision(pending, plan, decision_request(removals="all"), now=NOW)
+    stored = build_decision(pending, plan, decision_request(), now=NOW)
     assert (stored.decided_by, stored.source, stored.removals) == ("bob", pending.source, ["Orders"])
 
 
@@ -59,26 +58,8 @@ def test_invalid_decision_is_refused_with_its_reason(
 ) -> None:
     with pytest.raises(UnknownPlan, match=r"^The plan is missing"):
         build_decision(approval(), None, decision_request(), now=NOW)
-    with pytest.raises(UsageError, match=r"^A rejection applies to the whole plan"):
-        build_decision(approval(), plan, decision_request("reject", removals="all"), now=NOW)
     with pytest.raises(ApprovalExpired, match="expired at 2025-01-31T08:00:00Z; nothing was changed"):
         build_decision(approval(expires_at="2025-01-31T08:00:00Z"), plan, decision_request(), now=NOW)
-
-
-@pytest.mark.parametrize(
-    ("kind", "selection", "is_same"),
-    [
-        ("approve", {}, True),
-        ("approve", {"resources": ["Returns", "Orders"]}, True),
-        ("approve", {"resources": ["Orders"]}, False),
-        ("approve", {"removals": ["Orders"]}, False),
-        ("reject", {}, False),
-    ],
-)
-def test_repeated_decision_has_the_same_kind_and_selection(
-    decision: Decision, decision_request: Make, kind: str, selection: dict[str, Any], is_same: bool
-) -> None:
-    assert is_same_decision(decision, decision_request(kind, **selection)) is is_same
 
 
 def test_only_a_revert_execution_cancels_and_only_its_own_plan(decision: Decision) -> None:
@@ -90,23 +71,11 @@ def test_only_a_revert_execution_cancels_and_only_its_own_plan(decision: Decisio
     assert not matches_execution_input(cancelled, submitted, by_approver=True)
 
 
-@pytest.mark.parametrize(
-    ("submitted", "removals", "matches"),
-    [
-        ({}, [], True),
-        ({"removals": "all"}, ["Orders"], True),
-        ({}, ["Orders"], False),
-        ({"resources": ["Orders"]}, [], False),
-        ({"resources": ["Unknown"]}, [], False),
-        ({"resources": []}, [], False),
-        ({"resources": 1}, [], False),
-    ],
-)
-def test_stored_selection_must_be_the_submitted_one(
-    decision: Decision, plan: PlanDocument, submitted: dict[str, Any], removals: list[str], matches: bool
+@pytest.mark.parametrize("change", [{}, {"removals": []}, {"resources": ["Orders"]}])
+def test_stored_approval_must_list_the_whole_plan(
+    decision: Decision, plan: PlanDocument, change: Any
 ) -> None:
-    stored = decision.model_copy(update={"removals": removals})
-    assert matches_approved_selection(stored, plan, submitted) is matches
+    assert matches_plan(decision.model_copy(update=change), plan) is (not change)
 
 
 def test_late_decision_is_told_who_decided(decision: Decision) -> None:

@@ -1,0 +1,138 @@
+"""Limit a scan and its plan to what a requester selected."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import select_findings
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlanItem,
+    PlannedChange,
+    PlannedRemoval,
+    PlannedResource,
+    PlanScope,
+    RefusalKind,
+    RefusedResource,
+    RemovableResource,
+    sort_by_severity,
+)
+from driftwarden.reports.display import format_suppression
+from driftwarden.scan.evaluation import apply_selection
+from driftwarden.scan.stack import StackScanDetails
+
+
+def resolve_findings(ids: Sequence[str], scan: StackScanDetails) -> PlanScope:
+    """Return the scope of a request for findings. Only the planner's own scan gives an id its meaning.
+
+    Raises:
+        UsageError: The scan has no such finding or several, or the finding is suppressed.
+    """
+    paths: dict[str, tuple[str, ...]] = {}
+    for finding in select_findings(ids, scan.report.findings):
+        if finding.suppression:
+            cause = format_suppression(finding.suppression)
+            raise UsageError(f"The finding {finding.id} is not reverted, because it is {cause}.")
+        paths[finding.logical_id] = (*paths.get(finding.logical_id, ()), format_path(finding.path))
+    return PlanScope(paths=paths)
+
+
+def describe_scope(plan: PlanContent) -> dict[str, Any]:
+    """Return the `findings` or the `removals` field of the `revert` input that requests a plan."""
+    scope = plan.scope or PlanScope()
+    ids = sorted(plan.get_finding_id(name, path) for name, paths in scope.paths.items() for path in paths)
+    return {"findings": ids} if ids else {"removals": scope.removals}
+
+
+def build_selector(selected: Mapping[str, Iterable[str]]) -> ResourceSelector | None:
+    """Convert printed paths by logical id. Return None for none, because an empty selector matches all."""
+    paths = {name: parsed for name, texts in selected.items() if (parsed := tuple(map(parse_path, texts)))}
+    return ResourceSelector(paths=paths) if paths else None
+
+
+def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
+    """Select the requested findings as `--only` does, but keep what was read about the other resources."""
+    if (only := build_selector(scope.paths)) is None:
+        return scan
+    results = []
+    for result in scan.results:
+        differences = tuple(apply_selection(only, result.record.logical_id, d) for d in result.differences)
+        pairs = zip(result.findings, differences, strict=True)
+        findings = tuple(replace(f, suppression=f.suppression or d.suppression) for f, d in pairs)
+        results.append(replace(result, differences=differences, findings=findings))
+    return replace(scan, settings=replace(scan.settings, only=only), results=tuple(results))
+
+
+def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
+    """Return the plan of a limited scan with only the items that an approval applies, and their warnings.
+
+    An item in the scope that has a safeguard or cannot be removed becomes a refusal.
+    """
+    names = scope.paths.keys()
+    steps = [step for step in plan.resources if not names or step.logical_id in names]
+    removals = [entry for entry in plan.removals if entry.logical_id in names or scope.removals]
+    refused = [entry for entry in plan.refused if not names or entry.logical_id in names]
+    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if item.safeguard)
+    refused += (_refuse(plan, entry, item) for entry in removals for item in entry.items if _is_kept(item))
+    limited = plan.model_copy(
+        update={
+            "scope": scope,
+            "refused": sort_by_severity(refused),
+            "resources": sort_by_severity(step for step in map(_drop_safeguarded, steps) if step.changes),
+            "removals": sort_by_severity(
+                entry.model_copy(update={"items": items})
+                for entry in removals
+                if (items := tuple(item for item in entry.items if not _is_kept(item)))
+            ),
+        }
+    )
+    applied = {(name, item.path): item for name, item in limited.list_items()}
+    risks = tuple(risk for risk in plan.risks if (risk.logical_id, risk.path) in applied)
+    levels = [*(risk.severity for risk in risks), *filter(None, (item.severity for item in applied.values()))]
+    severity = min(levels, key=lambda level: level.rank, default=None)
+    return limited.model_copy(update={"risks": risks, "severity": severity})
+
+
+def _is_kept(item: PlannedRemoval) -> bool:
+    return bool(item.cannot or item.safeguard)
+
+
+def _drop_safeguarded(step: PlannedResource) -> PlannedResource:
+    """Drop the safeguarded changes, with the properties and warnings that only they need."""
+    changes = tuple(item for item in step.changes if not item.safeguard)
+    written = {_get_property(item.path) for item in changes}
+    written |= {_get_property(dependent.path) for item in changes for dependent in item.dependents}
+    unwritten = {_get_property(item.path) for item in step.changes} - written
+    return step.model_copy(
+        update={
+            "changes": changes,
+            "properties": tuple(name for name in step.properties if name not in unwritten),
+            "warnings": tuple(text for text in step.warnings if _get_property(text) not in unwritten),
+        }
+    )
+
+
+def _get_property(text: str) -> str:
+    """Return the top-level property with which a path or a warning starts."""
+    return re.split(r"[.:\[]", text, maxsplit=1)[0]
+
+
+def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item: PlanItem) -> RefusedResource:
+    cannot = item.cannot if isinstance(item, PlannedRemoval) else ""
+    finding = plan.get_finding_id(entry.logical_id, item.path)
+    sides = item.model_dump(include={"path", "from_", "to", "severity"}, by_alias=True, exclude_unset=True)
+    return RefusedResource(
+        logical_id=entry.logical_id,
+        type=entry.type,
+        physical_id=entry.physical_id,
+        kind=RefusalKind.REFUSED if cannot else RefusalKind.LEFT_ALONE,
+        reason=cannot or f"kept because {item.safeguard}; to revert it, request the finding {finding}",
+        changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
+        left_alone=(),
+    )
