@@ -144,10 +144,19 @@ def set_ttl(table: Table, attribute: str, *, enabled: bool = True) -> None:
     )
 
 
-def test_enabling_ttl_warns(table: Table) -> None:
+def test_undeclared_ttl_that_a_deploy_captured_can_be_turned_off(table: Table) -> None:
     table.create()
     set_ttl(table, "until")
     table.record()
+    assert table.sandbox.find_drift() == {"Orders": ["TimeToLiveSpecification"]}
+    assert [result.status for result in table.sandbox.revert()] == ["reverted"]
+    assert table.sandbox.find_drift() == {}
+
+
+def test_enabling_ttl_warns(table: Table) -> None:
+    table.create()
+    set_ttl(table, "until")
+    table.record(TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
     calls = table.assert_round_trip(lambda: set_ttl(table, "until", enabled=False), "TimeToLiveSpecification")
     assert [params["TimeToLiveSpecification"] for _, params in calls] == [
         {"Enabled": True, "AttributeName": "until"}
@@ -160,7 +169,7 @@ def test_enabling_ttl_warns(table: Table) -> None:
 def test_refuses_ttl_attribute_change(table: Table) -> None:
     table.create()
     set_ttl(table, "until")
-    table.record()
+    table.record(TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
     set_ttl(table, "until", enabled=False)
     set_ttl(table, "created")
     assert [refusal.kind for refusal in table.sandbox.plan().refused] == [RefusalKind.REFUSED]

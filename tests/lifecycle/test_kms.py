@@ -40,7 +40,8 @@ class KeyFixture:
             self.kms.enable_key_rotation(KeyId=self.id, RotationPeriodInDays=180)
         if not enabled:
             self.kms.disable_key(KeyId=self.id)
-        sandbox.record("Key", "AWS::KMS::Key", self.id, {"Description": "orders", "KeyPolicy": POLICY})
+        declared = {"Description": "orders", "KeyPolicy": POLICY} | ({} if enabled else {"Enabled": False})
+        sandbox.record("Key", "AWS::KMS::Key", self.id, declared)
 
     def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
         return self.sandbox.assert_round_trip("Key", edit, expect=expect)

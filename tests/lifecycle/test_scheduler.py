@@ -38,7 +38,10 @@ class ScheduleFixture:
         self.scheduler.create_schedule_group(Name="shop")
         self.fields = {**FIELDS, **fields}
         self.scheduler.create_schedule(**self.fields)
-        sandbox.record("Nightly", "AWS::Scheduler::Schedule", "nightly", {"GroupName": "shop"})
+        declared = {"GroupName": "shop"} | (
+            {"State": "DISABLED"} if fields.get("State") == "DISABLED" else {}
+        )
+        sandbox.record("Nightly", "AWS::Scheduler::Schedule", "nightly", declared)
 
     def put(self, **fields: Any) -> None:
         params = {**self.fields, **fields}

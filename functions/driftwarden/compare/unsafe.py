@@ -106,8 +106,10 @@ class _Finder:
         if declared == value or default is UNKNOWN or prop.create_only or prop.read_only:
             return
         if isinstance(value, Mapping):
-            if declared is ABSENT or isinstance(declared, Mapping):
-                yield from self._find_in_object(prop, {} if declared is ABSENT else declared, value, default)
+            if declared is ABSENT:
+                yield from self._find_in_undeclared_object(prop, value, default)
+            elif isinstance(declared, Mapping):
+                yield from self._find_in_object(prop, declared, value, default)
         elif isinstance(value, list) and prop.declared_kind is ComparisonKind.ATTRIBUTES:
             yield from self._find_in_attributes(prop, declared, value, default)
         elif isinstance(value, list):
@@ -115,6 +117,15 @@ class _Finder:
                 yield Difference(path=prop.path, expected=declared, live=value)
         elif declared is ABSENT and self._is_unsafe(prop, prop.pattern, default, value):
             yield Difference(path=prop.path, live=value)
+
+    def _find_in_undeclared_object(
+        self, prop: PropertyContext, value: Properties, default: Any
+    ) -> list[Difference]:
+        """Report the whole object if the unsafe field is required, because no revert can remove only that."""
+        found = list(self._find_in_object(prop, {}, value, default))
+        required = [(*prop.path, key) for key in value if prop.shape.get_field(key).required]
+        is_whole = any(item.path in required for item in found)
+        return [Difference(path=prop.path, live=value)] if is_whole else found
 
     def _find_in_object(
         self, prop: PropertyContext, declared: Properties, value: Properties, default: Any
