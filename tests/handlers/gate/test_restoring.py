@@ -1,4 +1,4 @@
-"""The gate puts back a deleted attachment, for both sources."""
+"""The gate puts back deleted attachments and earlier values."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.handlers.gate.conftest import approve_and_execute
+from tests.handlers.gate.conftest import approve_and_execute, get_id
 from tests.support.cloudformation import FakeCloudFormation
 
 
@@ -43,3 +43,23 @@ def test_deleted_denial_is_put_back(gate: Any, monkeypatch: pytest.MonkeyPatch, 
     document = deploy_without_policy(gate, monkeypatch, source, "Deny")
     assert approve_and_execute(gate)["Policy"] == "reverted"
     assert get_policy(gate) == document
+
+
+def test_deleted_grant_is_put_back_only_if_requested_by_id(
+    gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    document = deploy_without_policy(gate, monkeypatch, "cdkd", "Allow")
+    assert "incident response" in gate.plan(removals=True)["why"]
+    assert approve_and_execute(gate, findings=[get_id("Policy", "")])["Policy"] == "reverted"
+    assert get_policy(gate) == document
+
+
+def test_initial_value_is_written_only_if_requested_by_id(gate: Any) -> None:
+    gate.record()
+    url, name = gate.queues["Orders"], "SqsManagedSseEnabled"
+    gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={name: "false"})
+    assert "no snapshot has the earlier value" in gate.plan(removals=True)["why"]
+    approve_and_execute(gate, findings=[get_id("Orders", name)])
+    assert "AWS's initial value is written" in gate.harness.alerts()[0]["Message"]
+    (write,) = [params for operation, params in gate.calls.recorded if operation == "SetQueueAttributes"][1:]
+    assert write["Attributes"] == {name: "true"}
