@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import json
-import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Annotated, Any
+from typing import Any
 
-from pydantic import BeforeValidator, ConfigDict, Field
+from pydantic import ConfigDict, Field
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
 from driftwarden.remediation.approval.documents import (
     OUTDATED_MESSAGE,
-    PLAN_ID_PATTERN,
     SCHEMA_VERSION,
     ApprovalRequest,
     ResourceResult,
@@ -62,38 +60,18 @@ def build_approval_request(
     )
 
 
-def _coerce_text(value: Any) -> str:
-    return value if isinstance(value, str) and value else "unknown"
-
-
-def _coerce_optional_text(value: Any) -> str | None:
-    return value if isinstance(value, str) else None
-
-
-def _coerce_source(value: Any) -> SourceKind:
-    return next((kind for kind in SourceKind if kind == value), SourceKind.CDKD)
-
-
-def _coerce_plan_id(value: Any) -> str | None:
-    return value if isinstance(value, str) and re.fullmatch(PLAN_ID_PATTERN, value) else None
-
-
-def _coerce_number(value: Any) -> int | None:
-    return value if isinstance(value, int) and value > 0 else None
-
-
 class PartialRunInput(GateEvent):
-    """A run's input, parsed leniently because invalid input may be the reason that it failed."""
+    """The data of a run, or of a planned request that could not start its run."""
 
     model_config = ConfigDict(extra="ignore")
 
-    stack: Annotated[str, BeforeValidator(_coerce_text)] = "unknown"
-    region: Annotated[str, BeforeValidator(_coerce_text)] = "unknown"
-    source: Annotated[SourceKind, BeforeValidator(_coerce_source)] = SourceKind.CDKD
-    reason: Annotated[str | None, BeforeValidator(_coerce_optional_text)] = None
-    requested_by: Annotated[str | None, BeforeValidator(_coerce_optional_text)] = None
-    plan_id: Annotated[str | None, BeforeValidator(_coerce_plan_id)] = None
-    number: Annotated[int | None, BeforeValidator(_coerce_number)] = None
+    stack: str
+    region: str
+    source: SourceKind = SourceKind.CDKD
+    reason: str
+    requested_by: str | None = None
+    plan_id: str | None = None
+    number: int | None = None
     error: dict[str, Any] | None = None
     requester: str | None = None
     approver: str | None = None
@@ -138,7 +116,7 @@ class OutcomeEvent:
             execution=self.execution,
             ended_at=format_timestamp(get_current_time()),
             requested_by=run.requested_by,
-            reason=redactor.redact_text(run.reason or ""),
+            reason=redactor.redact_text(run.reason),
             decision=decision if genuine else None,
             results=results,
             verification=verification,

@@ -27,7 +27,6 @@ from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_approval_notification,
     build_outcome_notification,
-    build_reminder_notification,
     build_waiting_notification,
     count_hidden_warnings,
 )
@@ -120,7 +119,9 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
     )
     plan = environment.audit_store.get_plan(run.ref, run.plan_id)
     links, editors = environment.build_approval_links(plan), environment.audit_store.get_editors(plan.plan)
-    _publish_request(environment, build_reminder_notification(approval, plan, links, editors), plan.plan)
+    _publish_request(
+        environment, build_approval_notification(approval, plan, links, editors, is_reminder=True), plan.plan
+    )
     return {"reminded": True}
 
 

@@ -149,17 +149,18 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     alert = receive_alert(gate, "Ledger", "drift")
 
     pending, email = request(gate, alert, "state machine with")
-    assert "VisibilityTimeout" in run(gate, run(gate, alert, "request"), "show")
-    run(gate, email, "reject")
+    timeout, tag = (command for command in extract_commands(alert) if "request" in command)
+    assert "VisibilityTimeout" in run(gate, gate.run_cli(*timeout).out, "show")
+    start(gate, "Decide", email, "reject")
     finish(gate, pending, "rejected")
 
     pending, email = request(gate, alert, "state machine with")
-    start(gate, "Decide", email, "approve all reverts, no removals")
-    outcome = finish(gate, pending, "reverted")
+    start(gate, "Decide", email, "approve")
+    assert tag[2] in finish(gate, pending, "reverted")
     live = gate.run_cli("read", "Ledger", "Main").reports
     assert (live["VisibilityTimeout"], len(live["Tags"])) == (30, 1)
 
-    pending, email = request(gate, outcome, "start it with")
-    run(gate, email, "approve")
+    pending = gate.open("Ledger", findings=[tag[2]])
+    run(gate, gate.render_notification("approvalRequested", pending), "approve")
     finish(gate, pending, "reverted")
     assert not sqs.list_queue_tags(QueueUrl=url).get("Tags")

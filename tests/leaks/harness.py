@@ -131,7 +131,7 @@ class LeakHarness:
         `reason` is used for the request, the decision and every failure cause.
         """
         request = {"stack": STACK, "region": REGION, "reason": reason, "requestedBy": "ann"}
-        request_execution = self.states.start(f"{REVERT}:one", request)
+        request_execution = self.states.start(f"{REVERT}:one", {**request, "removals": True})
         planned: dict[str, Any] = {}
         plan = {"step": "plan", "execution": request_execution}
         yield "plan", self._invoke("plan", plan_revert.handler.handler, plan, planned)

@@ -27,7 +27,7 @@ reason_option = click.option("--reason", required=True, help="Reason to store in
 def revert() -> None:
     """Request, approve and reject reverts of watched stacks.
 
-    PLAN_ID is the id of a plan, or a unique prefix of it.
+    PLAN_ID is the id of a plan, or at least its first 12 digits.
     """
 
 
@@ -143,9 +143,7 @@ def approve(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any)
 def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Cancel a pending revert request."""
     out = ConsoleOutput(json=options["as_json"], redactor=redactor)
-    client = _create_approval_client(options)
-    plan_id = client.expand_plan_id(plan_id)
-    response = client.cancel(plan_id, reason)
+    response = _create_approval_client(options).cancel(plan_id, reason)
     if out.json:
         out.print_json(response)
     else:
@@ -161,9 +159,7 @@ def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) 
 def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Reject an entire plan."""
     out = ConsoleOutput(json=options["as_json"], redactor=redactor)
-    client = _create_approval_client(options)
-    plan_id = client.expand_plan_id(plan_id)
-    response = client.decide(plan_id, "reject", reason=reason)
+    response = _create_approval_client(options).decide(plan_id, "reject", reason=reason)
     if out.json:
         out.print_json(response)
     else:

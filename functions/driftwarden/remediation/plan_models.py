@@ -321,7 +321,7 @@ class PlanContent(ExtensibleModel):
     removals: tuple[RemovableResource, ...] = Field(default=())
     risks: tuple[PlanRisk, ...] = Field(default=())
     severity: SeverityLevel | None = None
-    """The highest severity of the risks and of the drift on the planned resources."""
+    """Set by the gate: the highest severity of the risks and of the items."""
     scope: PlanScope | None = None
     """Set by the gate, which applies every change and removal. Version 0.2.0 let approvers select some."""
     _order: tuple[str, ...] = PrivateAttr(default=())

@@ -39,7 +39,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blocker, plan_removal
-from driftwarden.remediation.risks import rate_plan, sort_risks
+from driftwarden.remediation.risks import sort_risks
 from driftwarden.remediation.scope import is_removal, is_requested, list_written_paths
 from driftwarden.remediation.shared_resources import list_conflict_warnings
 from driftwarden.remediation.snapshot_values import (
@@ -128,7 +128,6 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         refused=sort_by_severity(refused),
         removals=sort_by_severity(removals),
         risks=sort_risks(risks),
-        severity=rate_plan(risks, (f for f in stack_scan.report.findings if f.logical_id in planned_ids)),
     ).set_order(sort_by_dependency(planned_ids, scanner.state.records))
 
 

@@ -6,9 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlannedChange,
@@ -25,13 +23,6 @@ def sort_risks(risks: Iterable[PlanRisk]) -> tuple[PlanRisk, ...]:
     return tuple(
         sorted(set(risks), key=lambda r: (r.severity.rank, r.logical_id, r.path, r.removal, r.reason))
     )
-
-
-def rate_plan(risks: Iterable[PlanRisk], findings: Iterable[Finding]) -> SeverityLevel | None:
-    """Return the highest severity of a plan's risks and findings, or None if it has neither."""
-    levels = [risk.severity for risk in risks]
-    levels += (finding.severity.level for finding in findings if not finding.suppression)
-    return min(levels, key=lambda level: level.rank, default=None)
 
 
 def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tuple[str, str]]:

@@ -11,6 +11,7 @@ from typing import Final
 from urllib.parse import quote, quote_plus
 
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.property_paths import escape_pointer_token
 
 MIN_VARIANT_LENGTH: Final = 4
 """Shorter values are masked only by path."""
@@ -46,7 +47,8 @@ def _iter_variants(secret: str) -> Iterator[str]:
     yield from (escape_controls(secret), repr(secret)[1:-1])
     for raw in {html.escape(secret), html.escape(secret, quote=False)}:
         yield from {raw, *_encode_json(raw)}
-    nested = {secret}
+    # A patch that AWS quotes in an error names a map key by its JSON Pointer.
+    nested = {secret, escape_pointer_token(secret)}
     for _ in range(_MAX_JSON_DEPTH):
         for raw in nested:
             yield raw

@@ -165,21 +165,12 @@ def test_execution_requires_approval(gate: Any, decided: bool) -> None:
     assert gate.calls.writes == []
 
 
-def test_failure_before_planning_is_published(gate: Any) -> None:
+def test_failure_to_start_the_run_is_published(gate: Any) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
     (notification,) = gate.harness.alerts()
     assert notification["Subject"] == "ERROR [revert] Shop us-east-1: the revert failed"
     assert json.loads(notification["Message"])["error"] == "StateNotFound: There is no state."
-
-
-@pytest.mark.parametrize(
-    "start", [{"stack": 7}, {"stack": ""}, {"region": None}, {"planId": "x"}, {"number": 0}, {"reason": []}]
-)
-def test_failure_from_invalid_input_is_published(gate: Any, start: dict[str, Any]) -> None:
-    gate.fail(start, {"Error": "UsageError", "Cause": "no request"})
-    (notification,) = gate.harness.alerts()
-    assert json.loads(notification["Message"])["error"] == "UsageError: no request"
 
 
 def test_ignored_drift_is_not_reverted(gate: Any) -> None:

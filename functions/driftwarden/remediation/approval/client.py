@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import time
 import uuid
 from collections.abc import Callable, Mapping
@@ -22,7 +21,6 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import (
-    PLAN_ID_PATTERN,
     Decision,
     DecisionType,
     PlanDocument,
@@ -203,15 +201,6 @@ class ApprovalClient:
             outcome = store.get_outcome(StackRef(summary.stack, summary.region, summary.source), run["name"])
             status = outcome.ending.value if outcome else summary.status
         return summary.model_copy(update={"status": status})
-
-    def expand_plan_id(self, prefix: str) -> str:
-        """Return the id of the only plan that starts with `prefix`. Raises like `get_plan_record`.
-
-        A complete id is not looked up, so a plan that is missing can still be rejected.
-        """
-        if re.match(PLAN_ID_PATTERN, prefix):
-            return prefix
-        return AuditStore(self.clients, self.gate_resources.reports).find_plan(prefix).plan_id
 
     def get_plan_record(self, prefix: str) -> PlanRecord:
         """Load a plan with the status, decision and outcome of its latest run.

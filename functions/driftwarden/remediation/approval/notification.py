@@ -91,7 +91,12 @@ class GateNotification(Alert):
 
 
 def build_approval_notification(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, editors: Mapping[str, str]
+    approval: ApprovalRequest,
+    plan: PlanDocument,
+    links: NotificationLinks,
+    editors: Mapping[str, str],
+    *,
+    is_reminder: bool = False,
 ) -> Alert:
     """Build the notification that requests approval of a plan. It never includes the task token.
 
@@ -100,18 +105,40 @@ def build_approval_notification(
         plan: The redacted plan.
         links: Locations of the stored plan and the state machines.
         editors: Who made each edit, by finding id.
+        is_reminder: Whether the `kind` is `approvalReminder` instead of `approvalRequested`.
 
     Returns:
-        An `approvalRequested` alert that fits in an SNS message. See `count_hidden_warnings`.
+        An alert that fits in an SNS message. See `count_hidden_warnings`.
     """
-    return _build_request_notification(approval, plan, links, editors, is_reminder=False)
+    count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
+    summary = f"{count} still to approve" if is_reminder else f"{count} to approve"
+    header = _build_request_header(approval, plan, links)
+    header["kind"] = "approvalReminder" if is_reminder else "approvalRequested"
+    lists = build_plan_entries(plan.plan, editors)
+    warnings = lists.pop("warnings")
 
+    def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
+        hidden: dict[str, Any] = (
+            {"warnings": len(warnings) - warning_limit} if warnings[warning_limit:] else {}
+        )
+        for name, entries in lists.items():
+            hidden |= count_by_kind(name, (entry.get("kind", entry["type"]) for entry in entries[limit:]))
+        payload = {
+            **header,
+            "warnings": warnings[:warning_limit],
+            **{name: entries[:limit] for name, entries in lists.items()},
+            "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
+            "hidden": hidden,
+        }
+        return _build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
 
-def build_reminder_notification(
-    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, editors: Mapping[str, str]
-) -> Alert:
-    """Build the reminder that is sent before an approval request expires."""
-    return _build_request_notification(approval, plan, links, editors, is_reminder=True)
+    best = build_largest_fitting(make, max(map(len, lists.values())))
+    # Warnings have priority. They are truncated only if they exceed the limit on their own.
+    return (
+        best
+        if fits_in_message(best)
+        else build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
+    )
 
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
@@ -185,45 +212,6 @@ def build_rejected_invocation_notification(reason: str, *, function: str) -> Ale
 def count_hidden_warnings(notification: Alert) -> int:
     """Return the number of plan warnings omitted from an approval notification."""
     return int(json.loads(notification.json)["hidden"].get("warnings", 0))
-
-
-def _build_request_notification(
-    approval: ApprovalRequest,
-    plan: PlanDocument,
-    links: NotificationLinks,
-    editors: Mapping[str, str],
-    *,
-    is_reminder: bool,
-) -> Alert:
-    count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
-    summary = f"{count} still to approve" if is_reminder else f"{count} to approve"
-    header = _build_request_header(approval, plan, links)
-    header["kind"] = "approvalReminder" if is_reminder else "approvalRequested"
-    lists = build_plan_entries(plan.plan, editors)
-    warnings = lists.pop("warnings")
-
-    def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
-        hidden: dict[str, Any] = (
-            {"warnings": len(warnings) - warning_limit} if warnings[warning_limit:] else {}
-        )
-        for name, entries in lists.items():
-            hidden |= count_by_kind(name, (entry.get("kind", entry["type"]) for entry in entries[limit:]))
-        payload = {
-            **header,
-            "warnings": warnings[:warning_limit],
-            **{name: entries[:limit] for name, entries in lists.items()},
-            "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
-            "hidden": hidden,
-        }
-        return _build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
-
-    best = build_largest_fitting(make, max(map(len, lists.values())))
-    # Warnings have priority. They are truncated only if they exceed the limit on their own.
-    return (
-        best
-        if fits_in_message(best)
-        else build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
-    )
 
 
 def _build_stack_notification(

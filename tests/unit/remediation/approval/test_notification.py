@@ -13,7 +13,6 @@ from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_approval_notification,
     build_outcome_notification,
-    build_reminder_notification,
     count_hidden_warnings,
 )
 from driftwarden.remediation.approval.notification_size import MAX_BYTES
@@ -218,7 +217,7 @@ class TestApprovalNotification:
     def test_reminder_has_its_own_kind(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks
     ) -> None:
-        notification = build_reminder_notification(approval(), plan, links, {})
+        notification = build_approval_notification(approval(), plan, links, {}, is_reminder=True)
         assert notification.attributes["kind"] == json.loads(notification.json)["kind"] == "approvalReminder"
         assert notification.subject.endswith("2 resources still to approve")
 
