@@ -357,7 +357,7 @@ def test_revert_refuses_a_method_and_never_sends_the_definition(
     del gateway.rest["api"]["Policy"]
     assert "change the definition" in account.run("drift", "Shop", "--revert", "--yes").output
     (update,) = (params for operation, params in gateway.calls if not operation.startswith("Get"))
-    assert [operation["path"] for operation in json.loads(update["PatchDocument"])] == ["/Policy"]
+    assert [operation["path"] for operation in update["patchOperations"]] == ["/policy"]
 
 
 def test_deployments_are_quiet_and_end_an_acceptance(account: Account, gateway: FakeApiGateway) -> None:

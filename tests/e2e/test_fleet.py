@@ -48,7 +48,7 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
 
 
 def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scenario: Scenario) -> None:
-    assert scenario.run["status"] == "SUCCEEDED", scenario.run
+    assert scenario.run["status"] == "SUCCEEDED", scenario.run.get("cause")
     states = scenario.emulator.client("stepfunctions")
     (map_run,) = states.list_map_runs(executionArn=scenario.run["executionArn"])["mapRuns"]
     scanned = 0

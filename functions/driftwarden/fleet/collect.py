@@ -127,5 +127,6 @@ def find_unwatched_accounts(
             yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
         return
     for account in accounts:
-        if account["State"] == "ACTIVE" and account["Id"] not in watched:
+        # The field is optional. An account in an unknown state may be in use.
+        if account.get("State", "ACTIVE") == "ACTIVE" and account["Id"] not in watched:
             yield UnwatchedItem(kind="account", account=account["Id"], name=account["Name"])
