@@ -18,7 +18,6 @@ from driftwarden.remediation.approval.rules import build_plan_document, verify_r
 from driftwarden.remediation.approval.scope import limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
 from driftwarden.remediation.plan_models import PlanContent, PlanScope
-from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.remaining import list_remaining_drift
 from plan_revert.runs import find_next_run
 from runtime.function import logger
@@ -136,10 +135,11 @@ def _explain_empty_plan(
 def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, _state = environment.require_run(execution, VERIFY_STATE)
     decision = environment.load_verified_decision(run)
-    rescan = environment.get_revertible_stack(run.ref).scan()
+    stack = environment.get_revertible_stack(run.ref)
+    rescan = stack.scan()
     approved = environment.audit_store.get_plan(run.ref, run.plan_id).plan
     scope = approved.scope or PlanScope()
-    current = limit_plan(plan_stack(limit_scan(rescan, scope)), scope)
+    current = limit_plan(stack.create_plan(limit_scan(rescan, scope)), scope)
     verified = verify_resources(decision, current, check_approved(approved, rescan))
     stale = list_stale_paths(approved, rescan)
     verification = Verification(

@@ -86,6 +86,9 @@ class ItemBuilder:
         fields |= self._describe_dependents(dependents)
         fields |= self._describe_follow_ups(difference)
         fields |= self._rate_snapshot_value(difference, fields, removal=False)
+        if not difference.path and not fits_in_excerpt(finding.expected):
+            # Nothing else shows an approver to whom a restored policy grants what.
+            fields["details"] = (f"writes {format_json(strip_fingerprints(finding.expected))}",)
         expected = keep_ignored(finding.expected, finding.live, finding.path, self._result.protected_paths)
         change = PlannedChange.from_finding(replace(finding, expected=expected), **fields)
         return self._digest_masked_values(change, difference, dependents)

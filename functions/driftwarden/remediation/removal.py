@@ -21,7 +21,6 @@ from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.ignored_values import keep_ignored
 from driftwarden.core.keyed_lists import get_element_name, index_entries
 from driftwarden.core.model import ABSENT, Path, ResourceState, StackState
@@ -262,8 +261,7 @@ class _RemovalPlanner:
         trial, run = self._simulate(edit)
         if lost := list_data_losses(self.record, trial, self.live):
             run = DryRun(blocker=(RefusalKind.REFUSED, f"it holds data: {lost[0]}"))
-        origin = "AWS's initial" if is_initial(target) else "its earlier"
-        how = f"set to {origin} value, {format_excerpt(self.result.redact(target).expected)}"
+        how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
         return self._register(target, edit, trial, run, how)
 
     def _plan_edit(self, change: Difference) -> RemovalMethod:
@@ -336,7 +334,7 @@ class _RemovalPlanner:
         warnings = list_warnings(self.record, trial, self.live)
         yield from warnings
         if not warnings and not is_tag_property(prop.name):
-            yield f"{prop.name}: anything that depends on this undeclared value may stop working"
+            yield "anything that depends on this undeclared value may stop working"
 
     def _get_live_parent(self, path: Path) -> Mapping[str, Any]:
         """Return the live object that contains `path`, or {} if the parent is a list."""

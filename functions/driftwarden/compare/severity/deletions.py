@@ -37,7 +37,7 @@ DELETION_RULES: Final = (
     ("CloudWatch::*Alarm", "L-ALARM-OFF", SeverityLevel.HIGH, "the alarm no longer sends notifications", ()),
     ("Backup::*", "D-PLAN", SeverityLevel.HIGH, "backups are no longer created", ()),
     ("DLM::LifecyclePolicy", "D-PLAN", SeverityLevel.HIGH, "backups are no longer created", ()),
-    ("*::*Policy", "A-DENY", SeverityLevel.HIGH, "the policy's Deny statements no longer apply", ()),
+    ("*::*Policy", "A-DENY", SeverityLevel.HIGH, "what the policy allows or denies no longer applies", ()),
     ("EC2::NetworkAclEntry", "P-NACL", SeverityLevel.HIGH, "traffic it denied may now be allowed", ()),
     ("EC2::Route", "P-ROUTE-GONE", SeverityLevel.MEDIUM, "the destination may be unreachable", ()),
     ("*::Alias", "G3", SeverityLevel.MEDIUM, "the alias no longer resolves", ()),

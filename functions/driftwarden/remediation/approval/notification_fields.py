@@ -50,7 +50,7 @@ def build_plan_entries(
         }
 
     changes = {
-        "resources": [build_entry(s, "changes", s.changes) | _list_unchanged(s) for s in plan.resources]
+        "resources": [build_entry(s, "changes", s.changes) | _list_unchanged(s, plan) for s in plan.resources]
     }
     removals = {"removals": [build_entry(entry, "items", entry.items) for entry in plan.removals]}
     return {
@@ -77,8 +77,14 @@ def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> 
     return _build_change_fields(item) | {name: text for name, text in fields.items() if text}
 
 
-def _list_unchanged(step: PlannedResource) -> dict[str, Any]:
-    lists = {"preserved": step.preserved, "leftAlone": step.left_alone, "kept": step.kept}
+def _list_unchanged(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
+    # The step is planned without the removals, so it lists their values too.
+    has_removals = any(entry.logical_id == step.logical_id for entry in plan.removals)
+    lists = {
+        "preserved": step.preserved,
+        "leftAlone": () if has_removals else step.left_alone,
+        "kept": step.kept,
+    }
     return {"stays": {name: _truncate_list(texts) for name, texts in lists.items()}}
 
 
