@@ -16,6 +16,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import Properties, ResourceState
+from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.findings import strip_fingerprints
 
@@ -30,9 +31,14 @@ def compute_live_digest(
 ) -> str:
     """Return a digest of the live properties, with secrets masked.
 
-    Excludes what changes without an edit: service-written values, autoscaled values and list order.
+    Excludes what changes without an edit: service-written values, autoscaled values and list order. Also
+    excludes the inline policies that other resources declare, which the same revert may put back first.
     """
     rules = get_type_rules(record.resource_type)
+    if record.resource_type.startswith("AWS::IAM::") and (owner := rules.owned_by.get(("Policies",))):
+        owned = [match for match in owner(record, context) if isinstance(match, MatchByField)]
+        own = [item for item in list_or_empty(live.get("Policies")) if not any(m(item) for m in owned)]
+        live = {**live, "Policies": own}
     skipped = rules.read_only | rules.service_written | frozenset(get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
     return compute_digest(_drop_volatile(masked, (), skipped))

@@ -34,7 +34,7 @@ from driftwarden.remediation.plan_models import (
 from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
 from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.target_values import has_replacement
-from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.registry import find_recreation, get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import SnapshotComparer
 from driftwarden.secrets import MASK
@@ -71,6 +71,14 @@ class ItemBuilder:
     def is_named(self, difference: Difference) -> bool:
         """Return whether the scan selects a difference by its own path."""
         return self._only.names(self._result.record.logical_id, difference.printed_path)
+
+    def find_missing_attachment(self) -> str:
+        """Return a refusal if a write needs a deleted attachment that is not selected too, or ""."""
+        recreation = find_recreation(self._result.record.resource_type)
+        for other in recreation.requires(self._result.record, self._scanner.context) if recreation else ():
+            if not self._only.names(other.logical_id, ()) and self.deletions.is_deleted(other.logical_id):
+                return f"it needs {other.logical_id}, which was deleted; select both, or restore that first"
+        return ""
 
     def build_refused(self, differences: Iterable[Difference]) -> tuple[PlannedChange, ...]:
         """Build the items for differences that are not reverted."""

@@ -6,13 +6,35 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
+from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import TypeVar
 
+from driftwarden.compare.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.resources.registry import find_recreation
 
 J = TypeVar("J")
 R = TypeVar("R")
+
+
+def add_revert_dependencies(
+    context: ComparisonContext, updates: Collection[str], removals: Collection[str]
+) -> dict[str, ResourceState]:
+    """Return the stack's records with the order that `Recreation` declares for these updates and removals."""
+    records = dict(context.siblings)
+    first: list[str] = []
+    for name in records.keys() & updates:
+        record = records[name]
+        if recreation := find_recreation(record.resource_type):
+            required = (other.logical_id for other in recreation.requires(record, context))
+            records[name] = replace(record, dependencies=(*record.dependencies, *required))
+            if removals and recreation.precedes_removals:
+                records[name] = replace(record, dependencies=())
+                first.append(name)
+    for name in (records.keys() & removals).difference(first):
+        records[name] = replace(records[name], dependencies=(*records[name].dependencies, *first))
+    return records
 
 
 def find_dependencies(

@@ -25,7 +25,7 @@ from driftwarden.remediation.desired import DesiredProperties, add_expected_valu
 from driftwarden.remediation.digest import compute_live_digest
 from driftwarden.remediation.dry_run import AccessCheck, Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.items import ItemBuilder
-from driftwarden.remediation.order import sort_by_dependency
+from driftwarden.remediation.order import add_revert_dependencies, sort_by_dependency
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlannedChange,
@@ -117,7 +117,8 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         ):
             removals.append(removal.removal)
             risks += removal.risks
-    planned_ids = {step.logical_id for step in steps} | {entry.logical_id for entry in removals}
+    updated, removed = {step.logical_id for step in steps}, {entry.logical_id for entry in removals}
+    records = add_revert_dependencies(scanner.context, updated, removed)
     return PlanContent(
         account=scanner.context.account_id or "",
         stack=scanner.state.ref.name,
@@ -128,7 +129,7 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         refused=sort_by_severity(refused),
         removals=sort_by_severity(removals),
         risks=sort_risks(risks),
-    ).set_order(sort_by_dependency(planned_ids, scanner.state.records))
+    ).set_order(sort_by_dependency(updated | removed, records))
 
 
 def plan_resource(
@@ -202,6 +203,7 @@ def _find_blocker(
     reason = find_removal_blocker(result, scanner.state) if is_lossy else ""
     reason = reason or find_snapshot_refusal(result, scanner, difference)
     reason = reason or builder.deletions.find_refusal(result.record, difference)
+    reason = reason or builder.find_missing_attachment()
     return (RefusalKind.REFUSED, reason) if reason else None
 
 

@@ -23,7 +23,7 @@ from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.child_removal import RemovalClientFactory
 from driftwarden.remediation.confirmation import ConfirmationRecorder
 from driftwarden.remediation.dry_run import AccessCheck
-from driftwarden.remediation.order import find_dependencies, run_in_dependency_order
+from driftwarden.remediation.order import add_revert_dependencies, find_dependencies, run_in_dependency_order
 from driftwarden.remediation.plan_models import (
     PlanContent,
 )
@@ -95,7 +95,10 @@ class Reverter:
             stop = threading.Event()
             worker = self._create_worker(plan, state, lock, stop, before_write)
             recorder = ConfirmationRecorder(self.store.control, plan.ref)
-            dependencies = find_dependencies([job.logical_id for job in jobs], state.records)
+            updated = [job.logical_id for job in jobs if job.step]
+            removed = [job.logical_id for job in jobs if job.removal]
+            records = add_revert_dependencies(worker.scanner.context, updated, removed)
+            dependencies = find_dependencies([*updated, *removed], records)
             results = run_in_dependency_order(
                 {job.logical_id: job for job in jobs},
                 dependencies,

@@ -387,7 +387,7 @@ def test_edited_plan_is_not_executed(gate: Any, plan: Any) -> None:
     assert gate.calls.writes == []
 
 
-def test_bulk_removal_keeps_the_replacement_of_a_deleted_policy(cloud: Cloud) -> None:
+def test_replacement_of_a_deleted_policy_is_removed_only_by_id_and_last(cloud: Cloud) -> None:
     document = allow("sqs:SendMessage", Resource="*")
     declared = {"PolicyName": "send", "Roles": [{"Ref": "Role"}], "PolicyDocument": document}
     cloud.cfn.deploy(
@@ -395,8 +395,21 @@ def test_bulk_removal_keeps_the_replacement_of_a_deleted_policy(cloud: Cloud) ->
     )
     cloud.iam.put_role_policy(RoleName="worker", PolicyName="renamed", PolicyDocument=json.dumps(document))
     assert cloud.gate.plan(removals=True)["outcome"] == "nothingRevertible"
-    cloud.revert(findings=list(cloud.scan().values()))
+    assert cloud.revert(findings=list(cloud.scan().values())) == ["PutRolePolicy", "DeleteRolePolicy"]
     assert cloud.iam.list_role_policies(RoleName="worker")["PolicyNames"] == ["send"]
+
+
+def test_route_is_put_back_only_after_its_gateway_attachment(cloud: Cloud) -> None:
+    ec2 = boto3.client("ec2")
+    vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
+    gateway = ec2.create_internet_gateway()["InternetGateway"]["InternetGatewayId"]
+    table = ec2.create_route_table(VpcId=vpc)["RouteTable"]["RouteTableId"]
+    route = {"RouteTableId": table, "DestinationCidrBlock": "0.0.0.0/0", "GatewayId": gateway}
+    link = ("AWS::EC2::VPCGatewayAttachment", f"IGW|{vpc}", {"InternetGatewayId": gateway, "VpcId": vpc})
+    cloud.cfn.deploy("Shop", {"Default": ("AWS::EC2::Route", f"{table}|0.0.0.0/0", route), "Link": link})
+    ids = cloud.scan()
+    assert "needs Link, which was deleted" in cloud.gate.plan(findings=pick(ids, "Default"))["why"]
+    assert cloud.revert(findings=list(ids.values())) == ["AttachInternetGateway", "CreateRoute"]
 
 
 def test_target_of_a_custom_resource_is_reverted_only_by_id(cloud: Cloud) -> None:

@@ -6,8 +6,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Any, Literal, TypeAlias
 
+from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import SiblingLookup
 
 
 def as_is(value: Any) -> Any:
@@ -156,11 +158,15 @@ class Recreation:
         writes: A `Write` sends its `params` and every declared property, by name or `Prop.request_path`.
         is_grant: Whether the attachment can allow access, so that it is restored only if it is selected. A
             policy that only denies never is a grant.
+        requires: Returns the attachments of the stack without which AWS rejects a write to the resource.
+        precedes_removals: Whether it is put back before any removal, which may be that of its replacement.
     """
 
     writes: tuple[Write | CustomWrite, ...]
     _: KW_ONLY
     is_grant: bool = True
+    requires: Callable[[ResourceState, SiblingLookup], list[ResourceState]] = lambda *_: []
+    precedes_removals: bool = False
 
 
 AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"

@@ -133,6 +133,16 @@ def _build_route_id(route: DeployedResource) -> str:
     return route.fill("{props.RouteTableId}|") + destination if destination else route.id
 
 
+def _list_attachments(route: ResourceState, stack: SiblingLookup) -> list[ResourceState]:
+    """Return the attachments of a route's gateway, which must be attached to the VPC (CreateRoute)."""
+    gateway = route.properties.get("GatewayId", ABSENT)
+    return [
+        other
+        for other in stack.find_by_type("AWS::EC2::VPCGatewayAttachment")
+        if gateway in map(other.properties.get, ("InternetGatewayId", "VpnGatewayId"))
+    ]
+
+
 ROUTE = ResourceType(
     name="AWS::EC2::Route",
     reader_id=_build_route_id,
@@ -179,7 +189,7 @@ ROUTE = ResourceType(
         *mutually_exclusive(*_ALL_TARGETS, evidence="ReplaceRoute reference"),
     ),
     writes=(_REPLACE,),
-    recreation=Recreation((Write("CreateRoute"),)),
+    recreation=Recreation((Write("CreateRoute"),), requires=_list_attachments),
 )
 
 SUBNET_ROUTE_TABLE_ASSOCIATION = ResourceType(

@@ -128,12 +128,14 @@ POLICY = ResourceType(
         "Users": Prop(write=_DOCUMENTS),
     },
     writes=(_DOCUMENTS,),
-    recreation=Recreation((_DOCUMENTS,)),
+    recreation=Recreation((_DOCUMENTS,), precedes_removals=True),
 )
 
 PRINCIPAL_POLICIES: Final = tuple(
     ResourceType(
-        name=f"AWS::IAM::{kind}Policy", service="iam", recreation=Recreation((Write(f"Put{kind}Policy"),))
+        name=f"AWS::IAM::{kind}Policy",
+        service="iam",
+        recreation=Recreation((Write(f"Put{kind}Policy"),), precedes_removals=True),
     )
     for kind in ("Group", "Role", "User")
 )
