@@ -31,11 +31,11 @@ def compute_live_digest(
 ) -> str:
     """Return a digest of the live properties, with secrets masked.
 
-    Excludes what changes without an edit: service-written values, autoscaled values and list order. Also
-    excludes the inline policies that other resources declare, which the same revert may put back first.
+    Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
     rules = get_type_rules(record.resource_type)
     if record.resource_type.startswith("AWS::IAM::") and (owner := rules.owned_by.get(("Policies",))):
+        # Skip the inline policies of other resources, which the same revert may put back first.
         owned = [match for match in owner(record, context) if isinstance(match, MatchByField)]
         own = [item for item in list_or_empty(live.get("Policies")) if not any(m(item) for m in owned)]
         live = {**live, "Policies": own}

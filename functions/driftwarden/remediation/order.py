@@ -23,17 +23,13 @@ def add_revert_dependencies(
 ) -> dict[str, ResourceState]:
     """Return the stack's records with the order that `Recreation` declares for these updates and removals."""
     records = dict(context.siblings)
-    first: list[str] = []
-    for name in records.keys() & updates:
-        record = records[name]
-        if recreation := find_recreation(record.resource_type):
-            required = (other.logical_id for other in recreation.requires(record, context))
-            records[name] = replace(record, dependencies=(*record.dependencies, *required))
-            if removals and recreation.precedes_removals:
-                records[name] = replace(record, dependencies=())
-                first.append(name)
-    for name in (records.keys() & removals).difference(first):
-        records[name] = replace(records[name], dependencies=(*records[name].dependencies, *first))
+    rules = {name: find_recreation(records[name].resource_type) for name in records.keys() & updates}
+    first = [name for name, rule in rules.items() if removals and rule and rule.precedes_removals]
+    for name in records.keys() & {*updates, *removals}:
+        record, rule = records[name], rules.get(name)
+        required = [other.logical_id for other in rule.requires(record, context)] if rule else []
+        earlier = (*record.dependencies, *required, *(first if name in removals else ()))
+        records[name] = replace(record, dependencies=() if name in first else earlier)
     return records
 
 

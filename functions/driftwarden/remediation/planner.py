@@ -118,7 +118,6 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
             removals.append(removal.removal)
             risks += removal.risks
     updated, removed = {step.logical_id for step in steps}, {entry.logical_id for entry in removals}
-    records = add_revert_dependencies(scanner.context, updated, removed)
     return PlanContent(
         account=scanner.context.account_id or "",
         stack=scanner.state.ref.name,
@@ -129,7 +128,9 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         refused=sort_by_severity(refused),
         removals=sort_by_severity(removals),
         risks=sort_risks(risks),
-    ).set_order(sort_by_dependency(updated | removed, records))
+    ).set_order(
+        sort_by_dependency(updated | removed, add_revert_dependencies(scanner.context, updated, removed))
+    )
 
 
 def plan_resource(

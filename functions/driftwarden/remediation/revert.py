@@ -98,10 +98,9 @@ class Reverter:
             updated = [job.logical_id for job in jobs if job.step]
             removed = [job.logical_id for job in jobs if job.removal]
             records = add_revert_dependencies(worker.scanner.context, updated, removed)
-            dependencies = find_dependencies([*updated, *removed], records)
             results = run_in_dependency_order(
                 {job.logical_id: job for job in jobs},
-                dependencies,
+                find_dependencies([*updated, *removed], records),
                 lambda job: recorder.record(job, worker.run(job)),
                 stop,
                 self.concurrency,

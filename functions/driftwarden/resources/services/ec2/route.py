@@ -135,12 +135,8 @@ def _build_route_id(route: DeployedResource) -> str:
 
 def _list_attachments(route: ResourceState, stack: SiblingLookup) -> list[ResourceState]:
     """Return the attachments of a route's gateway, which must be attached to the VPC (CreateRoute)."""
-    gateway = route.properties.get("GatewayId", ABSENT)
-    return [
-        other
-        for other in stack.find_by_type("AWS::EC2::VPCGatewayAttachment")
-        if gateway in map(other.properties.get, ("InternetGatewayId", "VpnGatewayId"))
-    ]
+    attachments = stack.find_by_type("AWS::EC2::VPCGatewayAttachment")
+    return [link for link in attachments if route.properties.get("GatewayId") in link.properties.values()]
 
 
 ROUTE = ResourceType(
