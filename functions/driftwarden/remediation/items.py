@@ -72,7 +72,7 @@ class ItemBuilder:
         """Return whether the scan selects a difference by its own path."""
         return self._only.names(self._result.record.logical_id, difference.printed_path)
 
-    def find_missing_attachment(self) -> str:
+    def find_unattached(self) -> str:
         """Return a refusal if a write needs a deleted attachment that is not selected too, or ""."""
         recreation = find_recreation(self._result.record.resource_type)
         for other in recreation.requires(self._result.record, self._scanner.context) if recreation else ():

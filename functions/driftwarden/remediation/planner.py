@@ -203,8 +203,7 @@ def _find_blocker(
     )  # An acceptance may have narrowed a grant.
     reason = find_removal_blocker(result, scanner.state) if is_lossy else ""
     reason = reason or find_snapshot_refusal(result, scanner, difference)
-    reason = reason or builder.deletions.find_refusal(result.record, difference)
-    reason = reason or builder.find_missing_attachment()
+    reason = reason or builder.deletions.find_refusal(result.record, difference) or builder.find_unattached()
     return (RefusalKind.REFUSED, reason) if reason else None
 
 
