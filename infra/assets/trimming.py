@@ -16,6 +16,7 @@ from driftwarden.remediation.permissions import list_called_services
 
 CORE_SERVICES: Final = frozenset(
     {
+        "account",
         "cloudcontrol",
         "cloudformation",
         "events",

@@ -41,7 +41,7 @@ from tests.support.workers import build_once
 
 SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
 ROLE = arn("iam:role/service-role/worker")
-EXTRA = ["iam:PassRole", "lambda:UpdateAlias"]
+EXTRA = ["iam:PassRole", "lambda:PutProvisionedConcurrencyConfig"]
 REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}']"
 CONFIG = f"""
 [defaults]
@@ -149,6 +149,7 @@ def test_default_roles_cannot_read_secrets_or_data(assembly: Path, role: str) ->
             ("sqs:ReceiveMessage", "kinesis:GetRecords", "logs:GetLogEvents", "s3vectors:ListVectors"),
         ),
         *map(Request, ("athena:GetQueryResults", "cognito-idp:ListUsers", "ecr:BatchGetImage")),
+        Request("ecr:GetDownloadUrlForLayer"),
         Request("states:DescribeExecution", arn("states:execution:orders:1")),
         Request("cognito-idp:AdminGetUser", arn("cognito-idp:userpool/shop")),
         Request("lex:ListAggregatedUtterances", arn("lex:bot/shop")),
@@ -275,8 +276,9 @@ def test_sessions_allow_dependent_and_handler_actions(assembly: Path, role: str)
 
 
 def test_extra_writes_apply_only_in_the_configured_member_account(assembly: Path) -> None:
-    role = SimulatedRole(assembly, "driftwardenreverter", account="999999999999")
-    assert role.decide(Request("lambda:UpdateAlias")) != [ALLOWED]
+    request = Request(EXTRA[-1])
+    assert SimulatedRole(assembly, "driftwardenreverter").decide(request) == [ALLOWED]
+    assert SimulatedRole(assembly, "driftwardenreverter", account="999999999999").decide(request) != [ALLOWED]
 
 
 def test_grants_and_denies_match_truncated_names(assembly: Path) -> None:

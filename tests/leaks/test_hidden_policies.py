@@ -33,8 +33,9 @@ class Stacks:
     def is_drifted(self, resource: str, action: str = "s3:GetObject") -> bool:
         self.harness.live["Role"] = {"Path": "/", "Policies": [build_policy(resource, action)]}
         self.outputs = self.harness.run_scanner(source="cloudformation") | self.harness.read_new_objects()
-        (latest,) = (text for name, text in self.outputs.items() if "latest/" in name and ".json" in name)
-        return bool(json.loads(latest.split("\n", 2)[2])["exitStatus"])
+        s3 = self.harness.s3
+        (latest,) = s3.list_objects_v2(Bucket=REPORTS_BUCKET, Prefix="latest/")["Contents"]
+        return bool(json.load(s3.get_object(Bucket=REPORTS_BUCKET, Key=latest["Key"])["Body"])["exitStatus"])
 
 
 @pytest.fixture

@@ -196,7 +196,7 @@ CHANNELS = {
             "remediation/revert_worker.py:RevertWorker._redact",
             "remediation/approval/executor.py:_ResultRecorder.build_result",
         ),
-        (),
+        ("remediation/dry_run.py:redact_update_text",),
         fail_operation("UpdateResource", RESOLVED),
     ),
     "stored-outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),

@@ -24,7 +24,10 @@ PASS_ROLE: Final = "iam:PassRole"  # noqa: S105 - an IAM action
 
 _ROLE_ARN: Final = re.compile(r"arn:[^:]+:iam::\d{12}:role/[^*?$]+")
 _ROLE_FIELD: Final = re.compile(r"(role|credentials|caller)(arn)?s?$", re.IGNORECASE)
-_DATA_ACTION: Final = re.compile(r"[\w-]+:Get(Object\w*|Item|SecretValue|\w*Token)|s3express:CreateSession")
+_DATA_ACTION: Final = re.compile(
+    r"[\w-]+:Get(Object\w*|Item|SecretValue|\w*Token)"
+    r"|ecr:(BatchGetImage|GetDownloadUrlForLayer)|s3express:CreateSession"
+)
 
 
 def is_read_action(action: str) -> bool:

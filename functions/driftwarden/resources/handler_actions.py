@@ -1,8 +1,8 @@
 """The writes that a revert role gets by default, because AWS makes them with the caller's credentials.
 
-Each is a dependent action or in the `update` permissions of its type's registry schema.
- Types are left out if their update passes a
-role, reads or shares a secret, or runs code on instances. The member account's role has room for few more.
+Each is a dependent action or in the `update` permissions of its type's registry schema. Types are left out
+if their update passes a role, reads or shares a secret, or runs code on instances. The member account's role
+has room for few more.
 """
 
 from __future__ import annotations

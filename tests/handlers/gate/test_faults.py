@@ -264,7 +264,7 @@ class TestOutcome:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
-        gate.drift("Orders")
+        gate.drift("Orders", seconds=77)  # The earlier value could be a stale read.
         assert gate.verify(plan) == {"inSync": 1}
         assert gate.notify(plan)["ending"] == "partiallyReverted"
 
