@@ -12,8 +12,9 @@ from driftwarden.compare.coverage import UNSUPPORTED_REASON
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.dry_run import Blocker
 from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import Blocker, find_blockers, list_warnings
+from driftwarden.remediation.preconditions import find_blockers, list_warnings
 from driftwarden.resources.spec.types import Prop
 from driftwarden.resources.spec.warnings import RevertWarning
 from tests.support.scanners import make_record
