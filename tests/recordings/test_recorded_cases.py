@@ -42,6 +42,7 @@ KNOWN_RECORDING_ERRORS = {
     "differ RdsAuroraStack/SecurityCluster (AWS::RDS::DBCluster)": "the response includes the managed secret",
     "differ ApiCognitoStack/AuthApiAccountAEA89C16 (AWS::ApiGateway::Account)": "another stack set the role",
     "differ AppSyncStack/GetItemV2Resolver (AWS::AppSync::Resolver)": "the templates' S3 objects are missing",
+    "differ StepFunctionsS3Stack/StateMachine (AWS::StepFunctions::StateMachine)": "its S3 object is missing",
 }
 """Resources whose recorded result is wrong, with the reason."""
 
