@@ -58,7 +58,8 @@ def test_new_tags_and_policies_are_undeclared(diff: Diff) -> None:
 
 
 def test_other_unobserved_properties_are_ignored(diff: Diff) -> None:
-    live = {"Name": "bus", "LogConfig": {"Level": "OFF"}, "Tags": [{"Key": "aws:x", "Value": "y"}]}
+    logging = {"IncludeDetail": "NONE", "Level": "OFF"}
+    live = {"Name": "bus", "LogConfig": logging, "Tags": [{"Key": "aws:x", "Value": "y"}]}
     assert diff("AWS::Events::EventBus", {}, live, observed={"Name": "bus"}).undeclared == ()
 
 

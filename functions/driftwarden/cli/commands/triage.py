@@ -33,7 +33,7 @@ from driftwarden.reports.text import format_report
 from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
-from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.scan.stack import PARTIAL_SCAN_WARNING, ScanSettings, scan_single_resource
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _MAX_RULES = 25
@@ -188,7 +188,9 @@ def _format_explanation(
     lookup: LookupResult | None,
 ) -> Iterator[StyledLine]:
     (resource,) = report.resources
-    *details, _ = format_report(replace(report, resources=(replace(resource, physical_id=""),)), verbose=True)
+    warnings = tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING)
+    shown = replace(report, resources=(replace(resource, physical_id=""),), warnings=warnings)
+    *details, _ = format_report(shown, verbose=True)
     target = f"{report.ref.name} ({report.ref.region})"
     yield StyledLine(f"{resource.logical_id} ({resource.resource_type}) in {target}", "title")
     yield StyledLine(f"  physical id: {physical_id}", "dim")
