@@ -7,7 +7,7 @@ import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any
 
 from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
@@ -15,11 +15,7 @@ from botocore.utils import ArgumentGenerator
 from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.denials import (
-    advise_on_denied_write,
-    find_denied_action,
-)
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.aws.error_codes import get_error_code
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.errors import StateError, UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
@@ -28,6 +24,12 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.cloud_control import build_patch
 from driftwarden.remediation.desired import format_placeholder_refusal
 from driftwarden.remediation.scalars import convert_scalars
+from driftwarden.remediation.write_errors import (
+    RETRYABLE_CODES,
+    build_update_error,
+    build_validation_error,
+    check_failed_entries,
+)
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
@@ -36,33 +38,6 @@ from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ListWrite, R
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import refresh_main_response
 from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
-
-RETRYABLE_CODES: Final = frozenset(
-    {
-        "ConcurrentModification",
-        "ConcurrentModificationException",
-        "ConcurrentOperationException",
-        "ConcurrentUpdateException",
-        "ConflictException",
-        "InvalidCacheClusterState",
-        "InvalidDBClusterStateFault",
-        "InvalidDBInstanceState",
-        "InvalidDBInstanceStateFault",
-        "OperationAborted",
-        "PriorRequestNotComplete",
-        "RequestLimitExceeded",
-        "ResourceConflictException",
-        "ResourceInUseException",
-        "ScalingActivityInProgress",
-        "SlowDown",
-        "Throttling",
-        "ThrottlingException",
-        "TooManyRequestsException",
-        "TooManyUpdates",
-        "UpdateInProgressException",
-    }
-)
-"""Error codes that guarantee the request had no effect. Other errors are unsafe to retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -289,7 +264,7 @@ class UpdateContext:
             self._require_unchanged_stack(f"{service}:{operation}")
             self.requests.append(WriteRequest(operation, action, params))
             try:
-                return _check_failed_entries(
+                return check_failed_entries(
                     getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
                 )
             except ClientError as error:
@@ -298,10 +273,10 @@ class UpdateContext:
                     return ABSENT
                 pause = next(delays, None) if code in retryable else None
                 if pause is None:
-                    raise _build_update_error(error, f"{service}:{operation}", code, action) from error
+                    raise build_update_error(error, f"{service}:{operation}", code, action) from error
                 self._pause(pause)
             except ParamValidationError as error:
-                raise _build_validation_error(f"{service}:{operation}") from error
+                raise build_validation_error(f"{service}:{operation}") from error
             except BotoCoreError as error:
                 raise UpdateFailed(
                     f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
@@ -318,7 +293,7 @@ class UpdateContext:
         tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
         params = convert_scalars(model.input_shape, {**tokens, **params})
         if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
-            raise _build_validation_error(f"{service}:{operation}")
+            raise build_validation_error(f"{service}:{operation}")
         self.requests.append(WriteRequest(operation, action, params))
         generator = ArgumentGenerator(use_member_names=True)
         return generator.generate_skeleton(model.output_shape) if model.output_shape else {}
@@ -401,29 +376,3 @@ def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
         Write(operation, service=write.service, action=action)
         for operation, action in zip((write.untag, write.tag), (actions[1], actions[0]), strict=True)
     )
-
-
-def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
-    """Return the response, or raise if it reports a partial failure."""
-    if response.get("Unsuccessful"):
-        raise UpdateFailed(
-            f"{operation} failed: {response['Unsuccessful'][0].get('Error')}", operation=operation
-        )
-    if response.get("FailedEntryCount"):
-        first: Mapping[str, Any] = next(iter(response.get("FailedEntries", ())), {})
-        detail = " ".join(text for text in first.values() if isinstance(text, str))
-        raise UpdateFailed(f"{operation} rejected some entries: {detail}", operation=operation)
-    return response
-
-
-def _build_validation_error(operation: str) -> UpdateFailed:
-    """Botocore's report is left out, because it quotes the values."""
-    return UpdateFailed(f"{operation} was not sent, because parameter validation failed", operation=operation)
-
-
-def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
-    message = get_error_message(error)
-    detail = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    denied = code in ACCESS_DENIED_CODES or find_denied_action(message)
-    hint = f". {advise_on_denied_write(action, message)}" if denied else ""
-    return UpdateFailed(f"{detail}{hint}", operation=operation, code=code)
