@@ -68,8 +68,8 @@ class DriftScanner(Construct):
         """The SNS topic for the alarms about Driftwarden itself."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
-        scanners = ScannerGroup(self, self.shared, stacks) if stacks else None
-        created = [scanners.add(watched, stacks) for watched in stacks] if scanners else []
+        scanners = ScannerGroup(self, self.shared, self.stacks) if stacks else None
+        created = [scanners.add(watched, self.stacks) for watched in self.stacks] if scanners else []
         self.changes = self._create_change_pipeline(
             [scanner for scanner in created if scanner.watched.watch_events]
         )

@@ -24,6 +24,7 @@ def main() -> int:
         stale.append(f"{generate_schemas.TARGET}: run `make schemas`")
     for path, text in (
         (generate_config_reference.TARGET, generate_config_reference.render_page()),
+        (generate_config_reference.NAMES_TARGET, generate_config_reference.render_deployment_settings()),
         (REPORT_SCHEMA, document.render_schema()),
         (EVENT_SCHEMA, eventbridge.render_schema()),
         (FLEET_SCHEMA, fleet_report.render_schema()),

@@ -1,4 +1,4 @@
-"""Generate docs/configuration.md from the configuration models."""
+"""Generate docs/configuration.md and the list of settings that the CLI ignores."""
 
 from __future__ import annotations
 
@@ -12,29 +12,33 @@ from pydantic import BaseModel
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
+from driftwarden.fleet import sources
+from infra.config.common import CommonSettings
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 
 TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
+NAMES_TARGET = Path(sources.__file__).with_name(sources.DEPLOYMENT_SETTINGS_FILE)
 INTRODUCTION = """# Configuration reference
 
-<!-- Generated from infra/config/models.py by `make schemas`. -->
+<!-- Generated from infra/config by `make schemas`. -->
 
 `make deploy` reads `infra/watched-stacks.toml`, or the file named by `CONFIG=`. `driftwarden init` writes a
 minimal one. See [infra/examples](../infra/examples) for larger files."""
 TABLES: dict[str, type[BaseModel]] = {
-    "[defaults]": DeploymentDefaults,
-    "[[stacks]]": WatchedStack,
-    "[[fleets]]": ScheduledFleet,
+    "Common settings": CommonSettings,
+    "`[defaults]`": DeploymentDefaults,
+    "`[[stacks]]`": WatchedStack,
+    "`[[fleets]]`": ScheduledFleet,
 }
 
 
 def describe_value(schema: dict[str, Any]) -> str:
     """Describe the values that a setting's JSON Schema allows."""
     match schema:
-        case {"anyOf": [value, {"type": "null"}]}:
-            return describe_value(value)
         case {"enum": choices}:
             return ", ".join(f"`{json.dumps(choice)}`" for choice in choices)
+        case {"anyOf": [value, {"type": "null"}]}:
+            return describe_value(value)
         case {"items": item} | {"additionalProperties": item}:
             return f"{'list' if 'items' in schema else 'table'}; each value: {describe_value(item)}"
         case {"minimum": low}:
@@ -43,11 +47,14 @@ def describe_value(schema: dict[str, Any]) -> str:
 
 
 def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
-    yield f"\n## `{header}`\n\n{model.__doc__}\n"
+    yield f"\n## {header}\n\n{model.__doc__}\n"
     yield "| Setting | Default | Description | Value |\n| --- | --- | --- | --- |"
     document = model.model_json_schema()
     for name, field in document["properties"].items():
-        schema = document.get("$defs", {}).get(field.get("$ref", "").rpartition("/")[2], {}) | field
+        if name in CommonSettings.model_fields and model is not CommonSettings:
+            continue
+        reference = field.get("anyOf", [field])[0].get("$ref", "").rpartition("/")[2]
+        schema = document.get("$defs", {}).get(reference, {}) | field
         if "description" not in schema:
             raise SystemExit(f"{model.__name__}.{name} needs a docstring")
         default = f"`{json.dumps(schema['default'])}`" if "default" in schema else "required"
@@ -60,5 +67,12 @@ def render_page() -> str:
     return "\n".join([INTRODUCTION, *lines, ""])
 
 
+def render_deployment_settings() -> str:
+    """List the fleet settings that `driftwarden drift --fleet` ignores."""
+    names = ScheduledFleet.model_fields.keys() - sources.FleetDefinition.model_fields.keys()
+    return json.dumps(sorted(names), indent=2) + "\n"
+
+
 if __name__ == "__main__":
     TARGET.write_text(render_page(), encoding="utf-8")
+    NAMES_TARGET.write_text(render_deployment_settings(), encoding="utf-8")

@@ -35,7 +35,7 @@ class FleetEvent(BaseModel):
         run: Name of the execution.
         execution_input: Its input, which shows whether a schedule started it.
         fleet: The fleet's configuration table.
-        defaults: The `[defaults]` configuration table.
+        defaults: The `[defaults]` table. Only for a `fleet` that does not hold its effective values.
         connections: Integration settings that are passed to the scanner.
         watched_buckets: State buckets in the entire configuration, not only this fleet.
         watched_accounts: Account ids in the entire configuration.
@@ -48,7 +48,7 @@ class FleetEvent(BaseModel):
     started: str
     execution_input: Any = None
     fleet: dict[str, Any]
-    defaults: dict[str, Any]
+    defaults: dict[str, Any] = {}
     undeclared: UndeclaredMode
     owner_tag: str | None = None
     connections: dict[str, Any] = {}

@@ -83,7 +83,7 @@ class ApprovalWorkflow(Construct):
             "publishes approval requests and outcomes",
             approval_iam.build_requester_statements(self._arns),
         )
-        read_statements = list(approval_iam.build_stack_read_statements(stacks, defaults))
+        read_statements = list(approval_iam.build_stack_read_statements(stacks))
         self.planner = self._create_function(
             "Planner",
             "plan_revert",
@@ -113,7 +113,7 @@ class ApprovalWorkflow(Construct):
             key=self._arns.key,
         )
         for statement in (
-            *approval_iam.build_lock_statements(stacks, defaults),
+            *approval_iam.build_lock_statements(stacks),
             *deny_own_resources(protected),
         ):
             self.executor.role.add_to_policy(statement)
@@ -211,7 +211,7 @@ class ApprovalWorkflow(Construct):
     def _build_executor_reads(self) -> Iterable[iam.PolicyStatement]:
         """Return read statements for this account. Elsewhere the executor reads with the revert role."""
         local_stacks = [watched for watched in self._stacks if not watched.role_arn]
-        return approval_iam.build_stack_read_statements(local_stacks, self._shared.defaults)
+        return approval_iam.build_stack_read_statements(local_stacks)
 
     def _create_state_machines(self) -> tuple[sfn.StateMachine, ...]:
         functions = WorkflowTargets(
@@ -365,14 +365,14 @@ class ApprovalWorkflow(Construct):
         suppress_wildcard_arns(
             self.executor.role,
             "The patterns cover only locks: those of nested stacks, or of more stacks than a role can list.",
-            *(arn for arn in approval_iam.list_lock_arns(local_stacks, self._shared.defaults) if "*" in arn),
+            *(arn for arn in approval_iam.list_lock_arns(local_stacks) if "*" in arn),
         )
         suppress_wildcard_arns(
             self.executor.role,
             "The patterns cover only the records of unconfirmed reverts, which hide no finding.",
-            *approval_iam.list_unconfirmed_arns(local_stacks, self._shared.defaults),
+            *approval_iam.list_unconfirmed_arns(local_stacks),
         )
         for watched in local_stacks:
-            records = get_state_arns(watched, self._shared.defaults)
+            records = get_state_arns(watched)
             for function in (self.planner, self.executor):
                 suppress_wildcard_arns(function.role, STATE_JUSTIFICATION, ALL_STACKS_ARN, *records)

@@ -78,7 +78,7 @@ def _build_overrides(
     watched: WatchedStack, defaults: DeploymentDefaults, can_write: bool
 ) -> dict[str, object]:
     settings = {
-        "stateBucket": get_state_bucket_name(watched, defaults) if watched.role_arn else watched.state_bucket,
+        "stateBucket": get_state_bucket_name(watched) if watched.role_arn else watched.state_bucket,
         "statePrefix": watched.state_prefix,
         "roleArn": watched.revert_role_arn if can_write else watched.role_arn,
         "undeclared": watched.undeclared,
@@ -86,4 +86,10 @@ def _build_overrides(
             to_camel(name): items for name, items in asdict(describe_grants(watched)).items() if items
         },
     }
-    return {key: value for key, value in settings.items() if value}
+    # The environment has these values, and its size is limited.
+    in_environment = {
+        "stateBucket": defaults.state_bucket,
+        "statePrefix": defaults.state_prefix,
+        "undeclared": defaults.undeclared,
+    }
+    return {key: value for key, value in settings.items() if value and value != in_environment.get(key)}

@@ -35,16 +35,6 @@ StackName = Annotated[
     str,
     StringFormat(r"[A-Za-z][A-Za-z0-9~-]{0,254}", "a stack name such as `Shop`, or `Parent~Child` if nested"),
 ]
-BucketName = Annotated[
-    str, StringFormat(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", "an S3 bucket name, without `s3://`")
-]
-Prefix = Annotated[
-    str,
-    StringFormat(
-        r"[A-Za-z0-9!_.()'-]+(/[A-Za-z0-9!_.()'-]+)*",
-        "an S3 key prefix such as `team/cdkd`, without a leading or trailing slash",
-    ),
-]
 ScheduleExpression = Annotated[
     str,
     StringFormat(r"(rate|cron)\([^()]+\)", "a schedule such as `rate(1 hour)` or `cron(0 6 * * ? *)`"),
@@ -123,7 +113,6 @@ EventBus = Annotated[
         "an event bus name or ARN",
     ),
 ]
-OwnerName = Annotated[str, StringFormat(r"[\w .:/=+@-]{1,256}", f"1 to 256 {_TAG_CHARACTERS}")]
 GroupName = Annotated[str, StringFormat(r"[\w -]{1,64}", "1 to 64 letters, digits, spaces or hyphens")]
 HttpsUrl = Annotated[str, StringFormat(r"https://[!-~]{1,500}", "an HTTPS URL")]
 Subscriber = Annotated[str, SUBSCRIBER_FORMAT]

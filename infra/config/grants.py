@@ -7,11 +7,16 @@ from typing import Final
 
 from pydantic import BaseModel, field_validator
 
-from driftwarden.core.settings import TABLE_CONFIG
-from infra.config.fields import BucketName, KeyArn, ReadAction, SecretArn
+from driftwarden.core.settings import TABLE_CONFIG, BucketName
+from infra.config.fields import KeyArn, ReadAction, SecretArn
 
 READER_ROLE_NAME: Final = "driftwarden-reader"
 """Name of the reader role in the member account template."""
+
+
+def is_template_reader(role_arn: str) -> bool:
+    """Return whether the role is the reader of the member account template."""
+    return role_arn.endswith(f":role/{READER_ROLE_NAME}")
 
 
 class ReadGrants(BaseModel):
@@ -41,7 +46,7 @@ class ReadGrants(BaseModel):
         """Raise ValueError if permissions are configured for a role that Driftwarden does not create."""
         configured = [name for name in ReadGrants.model_fields if getattr(self, name)]
         for arn in role_arns:
-            if configured and not arn.endswith(f":role/{READER_ROLE_NAME}"):
+            if configured and not is_template_reader(arn):
                 raise ValueError(
                     f"{', '.join(configured)}: not used with role_arn {arn}, which is not the member "
                     f"template's {READER_ROLE_NAME}; grant it to that role in its account"

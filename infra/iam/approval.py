@@ -61,13 +61,9 @@ class GateArns:
         return [f"{self.reports}/{kind}/*" for kind in kinds]
 
 
-def build_stack_read_statements(
-    stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
-) -> Iterator[iam.PolicyStatement]:
+def build_stack_read_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
     """Yield the merged read permissions of the scanners of these stacks, and those of their writers."""
-    statements = (
-        statement for watched in stacks for statement in build_scanner_statements(watched, defaults)
-    )
+    statements = (statement for watched in stacks for statement in build_scanner_statements(watched))
     local = [watched for watched in stacks if not watched.role_arn]
     yield from compact_statements(statements, "Read")
     if local:
@@ -190,14 +186,12 @@ def _deny(sid: str, denied: list[str], resources: list[str], owner: str) -> iam.
     )
 
 
-def build_lock_statements(
-    stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
-) -> Iterator[iam.PolicyStatement]:
+def build_lock_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
     """Allow locking the stacks and recording unconfirmed reverts, or assuming a member account's role."""
-    statements = [statement for watched in stacks for statement in _allow_state_access(watched, defaults)]
-    if locks := list_lock_arns(stacks, defaults):
+    statements = [statement for watched in stacks for statement in _allow_state_access(watched)]
+    if locks := list_lock_arns(stacks):
         statements.append(_allow(["s3:PutObject", "s3:DeleteObject"], locks))
-        statements.append(_allow(["s3:PutObject"], list_unconfirmed_arns(stacks, defaults)))
+        statements.append(_allow(["s3:PutObject"], list_unconfirmed_arns(stacks)))
     yield from compact_statements(statements, "Lock")
 
 
@@ -207,24 +201,24 @@ def deny_state_changes(stacks: Sequence[WatchedStack], defaults: DeploymentDefau
     return deny_bucket_changes(f"arn:{cdk.Aws.PARTITION}:s3:::{name}" for name in names if name)
 
 
-def list_lock_arns(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> list[str]:
+def list_lock_arns(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the S3 ARN patterns of the cdkd locks of the stacks in this account and their nested stacks."""
     local = [watched for watched in stacks if not watched.role_arn and watched.source == SourceKind.CDKD]
     arns = (
-        f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched, defaults)}/"
-        f"{watched.state_prefix or defaults.state_prefix}/{name}/{watched.region}/lock.json"
+        f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}/"
+        f"{watched.state_prefix}/{name}/{watched.region}/lock.json"
         for watched in local
         for name in ((watched.name, f"{watched.name}~*") if len(local) <= _MAX_NAMED_LOCKS else ("*",))
     )
     return list(dict.fromkeys(arns))
 
 
-def list_unconfirmed_arns(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> list[str]:
+def list_unconfirmed_arns(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the S3 ARN patterns of the unconfirmed reverts of the cdkd stacks in this account."""
     arns = (
         get_state_unconfirmed_arn(
-            f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched, defaults)}",
-            watched.state_prefix or defaults.state_prefix,
+            f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}",
+            watched.state_prefix,
         )
         for watched in stacks
         if not watched.role_arn and watched.source == SourceKind.CDKD
@@ -232,11 +226,11 @@ def list_unconfirmed_arns(stacks: Sequence[WatchedStack], defaults: DeploymentDe
     return list(dict.fromkeys(arns))
 
 
-def _allow_state_access(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
+def _allow_state_access(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
     if watched.role_arn:
         yield _allow(["sts:AssumeRole"], [str(watched.revert_role_arn)])
         return
-    key = watched.state_kms_key_arn or defaults.state_kms_key_arn
+    key = watched.state_kms_key_arn
     if key and watched.source == SourceKind.CDKD:
         yield allow_key_use(key, "s3")
 

@@ -42,21 +42,18 @@ def get_stack_id(watched: WatchedStack) -> StackId:
     return StackId.from_ref(watched.ref, watched.identity[0] or cdk.Aws.ACCOUNT_ID)
 
 
-def build_scanner_statements(
-    watched: WatchedStack, defaults: DeploymentDefaults
-) -> Iterator[iam.PolicyStatement]:
+def build_scanner_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to read a stack's state, secrets and live resources.
 
     The role also needs `create_shared_read_policies` and `build_read_denies`.
 
     Args:
         watched: The stack. If it has a `role_arn`, only `sts:AssumeRole` is granted.
-        defaults: Deployment defaults.
     """
     if watched.role_arn:
         yield _allow("AssumeReader", ["sts:AssumeRole"], [watched.role_arn])
         return
-    yield from _allow_state_reads(watched, defaults)
+    yield from _allow_state_reads(watched)
     yield from allow_stack_reads()
     yield from build_resource_read_statements(watched)
     if watched.attribution:
@@ -203,29 +200,30 @@ def get_nested_stack_arns(watched: WatchedStack, arns: Iterable[str]) -> list[st
     return [f"{path}~*".join(arn.rsplit(path, 1)) for arn in arns if path in arn]
 
 
-def get_state_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[str]:
+def get_state_arns(watched: WatchedStack) -> list[str]:
     """Return the S3 ARN patterns of all state files and locks, and of Driftwarden's own files."""
-    prefix = watched.state_prefix or defaults.state_prefix
-    bucket = _get_state_bucket_arn(watched, defaults)
-    return [f"{bucket}/{prefix}/{key}" for key in ("*/state.json", "*/lock.json", "_driftwarden/*")]
+    bucket = _get_state_bucket_arn(watched)
+    return [
+        f"{bucket}/{watched.state_prefix}/{key}" for key in ("*/state.json", "*/lock.json", "_driftwarden/*")
+    ]
 
 
-def get_state_bucket_name(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
+def get_state_bucket_name(watched: WatchedStack) -> str:
     """Return the stack's state bucket, which is always in the stack's own account."""
     if watched.role_arn:
         return watched.state_bucket or f"cdkd-state-{get_stack_id(watched).account}"
-    return watched.state_bucket or defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+    return watched.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
 
 
-def _get_state_bucket_arn(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
-    return f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched, defaults)}"
+def _get_state_bucket_arn(watched: WatchedStack) -> str:
+    return f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}"
 
 
-def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
-    bucket = _get_state_bucket_arn(watched, defaults)
+def _allow_state_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
+    bucket = _get_state_bucket_arn(watched)
     yield _allow("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
-    yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched, defaults))
-    key = watched.state_kms_key_arn or defaults.state_kms_key_arn
+    yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched))
+    key = watched.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3", write=False, sid="DecryptState")
 

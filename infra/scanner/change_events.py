@@ -16,7 +16,7 @@ from constructs import Construct
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES
 from driftwarden.scan.attribution.events import get_event_source
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
-from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.models import WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use
 from infra.iam.reads import get_resource_types
@@ -125,7 +125,7 @@ class ChangeEventPipeline(Construct):
         )
 
     def _create_watcher(self) -> HandlerFunction:
-        text = json.dumps(build_watcher_settings(self._stacks, self._shared.defaults), separators=(",", ":"))
+        text = json.dumps(build_watcher_settings(self._stacks), separators=(",", ":"))
         watcher = HandlerFunction(
             self,
             "Watcher",
@@ -191,9 +191,9 @@ def build_detail_pattern(sources: Sequence[str]) -> dict[str, object]:
     }
 
 
-def build_watcher_settings(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> dict[str, str]:
+def build_watcher_settings(stacks: Sequence[WatchedStack]) -> dict[str, str]:
     """Map each `account/region/stack` to its `undeclared` mode."""
-    return {"/".join(watched.identity): watched.undeclared or defaults.undeclared for watched in stacks}
+    return {"/".join(watched.identity): watched.undeclared for watched in stacks}
 
 
 def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str]:

@@ -165,8 +165,8 @@ class ScannerFunction(Construct):
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
-                "STATE_BUCKET": get_state_bucket_name(self.watched, shared.defaults),
-                "STATE_PREFIX": self.watched.state_prefix or shared.defaults.state_prefix,
+                "STATE_BUCKET": get_state_bucket_name(self.watched),
+                "STATE_PREFIX": self.watched.state_prefix,
                 "METRICS": shared.defaults.metrics,
                 "SNAPSHOT_KEY_ARN": shared.key.key_arn,
             }
@@ -201,7 +201,7 @@ class ScannerFunction(Construct):
         for policy in self._reads:
             policy.attach_to_role(role)
         for statement in (
-            *build_scanner_statements(self.watched, shared.defaults),
+            *build_scanner_statements(self.watched),
             *build_read_denies([self.watched]),
         ):
             role.add_to_policy(statement)
@@ -254,7 +254,7 @@ class ScannerFunction(Construct):
                 self._role,
                 STATE_JUSTIFICATION,
                 ALL_STACKS_ARN,
-                *get_state_arns(self.watched, shared.defaults),
+                *get_state_arns(self.watched),
             )
         suppress_findings(
             self.function,

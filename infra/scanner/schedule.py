@@ -78,8 +78,8 @@ class ScanSchedule(Construct):
             account=get_stack_id(watched).account,
             region=watched.region,
             source=watched.source,
-            state_bucket=get_state_bucket_name(watched, defaults),
-            state_prefix=watched.state_prefix or defaults.state_prefix,
+            state_bucket=get_state_bucket_name(watched),
+            state_prefix=watched.state_prefix,
             event=event,
             watch_events=watched.watch_events,
         )
@@ -127,14 +127,14 @@ def create_schedule(
         scope: Parent construct.
         construct_id: Id within `scope`.
         description: Schedule description.
-        settings: Expression and time zone; unset values use the deployment's defaults.
+        settings: Provides the expression and time zone.
         shared: The deployment's shared resources and defaults.
         create_target: Builds the target from `ScheduleTargetBaseProps` keyword arguments.
         event: The target's input, to which `scheduledTime` is added.
         role: Execution role. The caller must allow it to invoke the target.
     """
     defaults = shared.defaults
-    schedule_expression = get_schedule_expression(settings, defaults)
+    schedule_expression = settings.schedule
     window = compute_window_minutes(settings, defaults)
     logical_id = allocate_logical_id(scope, construct_id)
     schedule = scheduler.Schedule(
@@ -142,7 +142,7 @@ def create_schedule(
         construct_id,
         description=description,
         schedule=scheduler.ScheduleExpression.expression(
-            schedule_expression, cdk.TimeZone.of(settings.timezone or defaults.timezone)
+            schedule_expression, cdk.TimeZone.of(settings.timezone)
         ),
         time_window=scheduler.TimeWindow.flexible(cdk.Duration.minutes(window)) if window else None,
         target=create_target(
@@ -166,20 +166,15 @@ def build_scan_event(watched: WatchedStack, defaults: DeploymentDefaults) -> dic
     return {
         "stack": watched.name,
         "region": watched.region,
-        "undeclared": watched.undeclared or defaults.undeclared,
+        "undeclared": watched.undeclared,
         **({"owner": watched.owner} if watched.owner else {}),
         **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
     }
 
 
-def get_schedule_expression(settings: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> str:
-    """Return the schedule of a stack or fleet, falling back to the default."""
-    return settings.schedule or defaults.schedule
-
-
 def compute_window_minutes(settings: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> int:
     """Return the flexible time window in minutes. Scans that are spread out compete less for API quotas."""
-    schedule = get_schedule_expression(settings, defaults)
+    schedule = settings.schedule
     percentage = _STACK_WINDOW_PERCENTAGE if isinstance(settings, WatchedStack) else _FLEET_WINDOW_PERCENTAGE
     limit = defaults.flexible_window_minutes
     if limit is None:
@@ -189,7 +184,7 @@ def compute_window_minutes(settings: WatchedStack | ScheduledFleet, defaults: De
 
 def compute_scan_interval(settings: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> int:
     """Return the maximum minutes between two scans, including the flexible time window."""
-    schedule = get_schedule_expression(settings, defaults)
+    schedule = settings.schedule
     return compute_max_interval(schedule) + compute_window_minutes(settings, defaults)
 
 

@@ -45,7 +45,6 @@ from infra.scanner.schedule import (
     compute_scan_interval,
     create_schedule,
     create_scheduler_role,
-    get_schedule_expression,
     publish_scan_target,
 )
 from infra.shared.context import METRICS_NAMESPACE, FunctionResources
@@ -233,7 +232,7 @@ class FleetInfrastructure(Construct):
         )
         local_fleets = [fleet for fleet in config.fleets if not fleet.role_arns]
         if local_fleets:
-            default = config.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+            default = f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
             buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
             arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
             reads = create_default_read_policies(self)
@@ -258,9 +257,7 @@ class FleetInfrastructure(Construct):
             description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
             topic=self._shared.alarms,
         )
-        evaluation = compute_evaluation_periods(
-            compute_max_interval(get_schedule_expression(fleet, self._shared.defaults))
-        )
+        evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
         if evaluation:
             description = f"of fleet {fleet.name} "
             create_missed_scan_alarm(
@@ -346,15 +343,13 @@ class FleetInfrastructure(Construct):
             "eventBus": fleet.event_bus,
             "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
         }
-        state_defaults = {"state_bucket": defaults.state_bucket, "state_prefix": defaults.state_prefix}
         return FleetMachineProps(
             partition=cdk.Aws.PARTITION,
             coordinator_arn=self._coordinator.function.function_arn,
             scanner_arn=self._scanner.function.function_arn,
             coordinator_input={
                 "fleet": fleet.discovery_settings,
-                "defaults": {key: value for key, value in state_defaults.items() if value},
-                "undeclared": fleet.undeclared or defaults.undeclared,
+                "undeclared": fleet.undeclared,
                 **({"digest": True} if fleet.digest else {}),
                 "connections": {name: value for name, value in connections.items() if value},
                 **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
@@ -406,13 +401,12 @@ class FleetInfrastructure(Construct):
 
 
 def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, list[str]]:
-    default = config.defaults.state_bucket
     roles: list[tuple[str | None, ScheduledFleet | WatchedStack]] = [(s.role_arn, s) for s in config.stacks]
     for fleet in config.fleets:
         roles += [(role, fleet) for role in fleet.role_arns] or [(None, fleet)]
     accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in roles}
     buckets = {
-        table.state_bucket or (None if role else default) or f"cdkd-state-{accounts[role]}"
+        table.state_bucket or f"cdkd-state-{accounts[role]}"
         for role, table in roles
         if table.source == SourceKind.CDKD
     }

@@ -33,7 +33,7 @@ def test_size_examples_are_valid(name: str) -> None:
 def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None:
     config = load_config(write_config(SHOP))
     assert config.defaults.state_prefix == "cdkd"
-    assert config.stacks[0].undeclared is None
+    assert config.stacks[0].undeclared == "drift"
 
 
 @pytest.mark.parametrize(

@@ -47,6 +47,19 @@ class StringFormat:
 
 
 RoleArn = Annotated[str, StringFormat(ROLE_ARN_PATTERN, "a role ARN: `arn:aws:iam::ACCOUNT:role/NAME`")]
+BucketName = Annotated[
+    str, StringFormat(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", "an S3 bucket name, without `s3://`")
+]
+Prefix = Annotated[
+    str,
+    StringFormat(
+        r"[A-Za-z0-9!_.()'-]+(/[A-Za-z0-9!_.()'-]+)*",
+        "an S3 key prefix such as `team/cdkd`, without a leading or trailing slash",
+    ),
+]
+OwnerName = Annotated[
+    str, StringFormat(r"[\w .:/=+@-]{1,256}", "1 to 256 letters, digits, spaces or `_.:/=+@-`")
+]
 Source = Annotated[SourceKind, Strict(False)]
 """A source that is written as text, also in a strict model."""
 SUBSCRIBER_FORMAT: Final = StringFormat(

@@ -5,111 +5,105 @@ Only the name, region, source, role and state location are read from `[[stacks]]
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from itertools import product
 from pathlib import Path
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, StringConstraints, model_validator
 
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.core.settings import TABLE_CONFIG, RoleArn, Source
+from driftwarden.core.settings import TABLE_CONFIG, BucketName, OwnerName, Prefix, RoleArn, Source
 from driftwarden.core.toml_file import read_toml
 
 EXAMPLE_PATH: Final = "infra/examples/fleets.toml"
+DEPLOYMENT_SETTINGS_FILE: Final = "deployment_settings.json"
+"""The other keys of a `[[fleets]]` table. `make schemas` generates it from `infra/config`."""
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 
 
-class FleetDefinition(BaseModel):
-    """A `[[fleets]]` table: stacks that are discovered by listing state buckets or CloudFormation."""
+class SourceSettings(BaseModel):
+    """The settings that locate stacks. They can be set in `[defaults]`, `[[stacks]]` and `[[fleets]]`."""
 
     model_config = TABLE_CONFIG
 
+    source: Source | None = None
+    """The tool that deploys the stacks. If unset, cdkd."""
+    state_bucket: BucketName | None = None
+    """cdkd state bucket. If unset, `cdkd-state-{account}`. Tables with a role do not inherit it."""
+    state_prefix: Prefix = "cdkd"
+    """Key prefix of the state in the bucket."""
+    owner: OwnerName | None = None
+    """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether the stacks are read through roles in other accounts."""
+        return False
+
+    def inherit(self, defaults: SourceSettings, names: Iterable[str]) -> Self:
+        """Return a copy in which those of `names` that only `defaults` sets have its values.
+
+        `model_fields_set` still names only the table's own settings.
+        """
+        inherited = defaults.model_fields_set.intersection(names) - self.model_fields_set
+        if self.is_remote:
+            inherited.discard("state_bucket")
+        values = {name: value for name, value in defaults if name in inherited and value is not None}
+        return self.model_construct(set(self.model_fields_set), **(dict(self) | values))
+
+
+class FleetDefinition(SourceSettings):
+    """The settings of a `[[fleets]]` table that stack discovery needs."""
+
     name: str = ""
-    source: Source = SourceKind.CDKD
-    """The tool that deploys the stacks. To watch both sources, define two fleets."""
     profile: ShortString | None = None
     """AWS profile for `driftwarden drift --fleet`. A deployment rejects it."""
     role_arns: list[RoleArn] = []
-    state_bucket: ShortString | None = None
-    state_prefix: ShortString | None = None
-    """Overrides the setting in `[defaults]`."""
+    """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
     regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the regions to scan."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the stack names to scan."""
     exclude: list[ShortString] = []
     """Glob patterns of the stack names to skip."""
-    owner: str = ""
-    """Owner of the stacks, used to route alerts through `alert_owners`."""
     owners: dict[ShortString, ShortString] = {}
     """Owners by stack name pattern. The first match takes precedence over `owner`."""
-    undeclared: Literal["report", "drift", "ignore"] | None = None
-    """Overrides the setting in `[defaults]`."""
-    schedule: ShortString | None = None
-    timezone: ShortString | None = None
-    max_concurrency: int = Field(default=20, ge=1, le=1000)
-    """Number of stacks scanned concurrently in all accounts and regions together."""
-    max_concurrency_per_region: int = Field(default=1, ge=1, le=1000)
-    """Number of stacks scanned concurrently in one region of one account. Each may use half of a quota."""
-    tolerated_failure_percentage: int = Field(default=25, ge=0, le=100)
-    """If more of the fleet's scans fail in one account and region, the run stops until it is redriven."""
-    attribution: bool = False
-    """Look up who made each change in CloudTrail event history."""
-    security_hub: bool = False
-    """Import findings into Security Hub CSPM."""
-    event_bus: ShortString | None = None
-    chat: bool = False
-    """Also publish alerts to the chat topic."""
-    secrets: list[str] = []
-    secret_kms_key_arns: list[str] = []
-    extra_read_actions: list[str] = []
-    digest: bool = False
-    """Send one alert per run and owner instead of one per stack."""
+
+    @property
+    def is_remote(self) -> bool:
+        return bool(self.role_arns)
 
 
-DEPLOYMENT_ONLY_KEYS: Final = frozenset(
-    {
-        "attribution",
-        "chat",
-        "digest",
-        "event_bus",
-        "extra_read_actions",
-        "secret_kms_key_arns",
-        "secrets",
-        "schedule",
-        "max_concurrency",
-        "max_concurrency_per_region",
-        "security_hub",
-        "timezone",
-        "tolerated_failure_percentage",
-        "undeclared",
-    }
-)
-"""Keys that only the deployment uses. The CLI has its own options for them."""
+class _Defaults(SourceSettings):
+    model_config = ConfigDict(extra="ignore")
 
 
-class _StateLocation(BaseModel):
-    # The deployment checks the whole table.
-    model_config = ConfigDict(extra="ignore", frozen=True, strict=True, defer_build=True)
-
-    state_bucket: ShortString | None = None
-    state_prefix: ShortString | None = None
-
-
-class _ListedStack(_StateLocation):
+class _ListedStack(_Defaults):
     name: ShortString
     region: ShortString
-    source: Source = SourceKind.CDKD
     role_arn: RoleArn | None = None
+
+    @property
+    def is_remote(self) -> bool:
+        return self.role_arn is not None
+
+
+def _omit_deployment_settings(table: Any) -> Any:
+    """Omit the keys that only a deployment uses, so that a misspelled key is still an error."""
+    if not isinstance(table, dict):
+        return table
+    names = Path(__file__).with_name(DEPLOYMENT_SETTINGS_FILE).read_text(encoding="utf-8")
+    return {key: table[key] for key in table if key not in json.loads(names)}
 
 
 class _ConfigFile(BaseModel):
-    defaults: _StateLocation = _StateLocation()
-    fleets: list[FleetDefinition] = []
+    defaults: _Defaults = _Defaults()
+    fleets: list[Annotated[FleetDefinition, BeforeValidator(_omit_deployment_settings)]] = []
     stacks: list[_ListedStack] = []
 
     @model_validator(mode="after")
@@ -206,16 +200,17 @@ def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -
 
 
 def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
-    for fleet in file.fleets:
+    for table in file.fleets:
+        fleet = table.inherit(file.defaults, SourceSettings.model_fields)
         role_arns: list[str | None] = [*fleet.role_arns] or [None]
         for role_arn in role_arns:
             yield StateSource(
-                kind=fleet.source,
+                kind=fleet.source or SourceKind.CDKD,
                 fleet=fleet.name,
                 profile=fleet.profile,
                 role_arn=role_arn,
-                state_bucket=fleet.state_bucket or (None if role_arn else file.defaults.state_bucket),
-                state_prefix=fleet.state_prefix or file.defaults.state_prefix or "cdkd",
+                state_bucket=fleet.state_bucket,
+                state_prefix=fleet.state_prefix,
                 include=tuple(product(fleet.include, fleet.regions)),
                 exclude=tuple(fleet.exclude),
                 owners=(*fleet.owners.items(), *([("*", fleet.owner)] if fleet.owner else [])),
@@ -225,12 +220,10 @@ def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
 def _iter_stack_sources(file: _ConfigFile) -> Iterator[StateSource]:
     """Group the listed stacks by source, role, bucket and prefix."""
     stacks_by_source: dict[tuple[SourceKind, str | None, str | None, str], list[tuple[str, str]]] = {}
-    for stack in file.stacks:
-        bucket = stack.state_bucket or (None if stack.role_arn else file.defaults.state_bucket)
-        prefix = stack.state_prefix or file.defaults.state_prefix or "cdkd"
-        stacks_by_source.setdefault((stack.source, stack.role_arn, bucket, prefix), []).append(
-            (stack.name, stack.region)
-        )
+    for table in file.stacks:
+        stack = table.inherit(file.defaults, SourceSettings.model_fields)
+        key = (stack.source or SourceKind.CDKD, stack.role_arn, stack.state_bucket, stack.state_prefix)
+        stacks_by_source.setdefault(key, []).append((stack.name, stack.region))
     for (kind, role_arn, bucket, prefix), include in stacks_by_source.items():
         yield StateSource(
             kind=kind, role_arn=role_arn, state_bucket=bucket, state_prefix=prefix, include=tuple(include)

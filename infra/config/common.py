@@ -1,0 +1,48 @@
+"""The settings that `[[stacks]]` and `[[fleets]]` have in common."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from driftwarden.core.settings import RoleArn
+from driftwarden.fleet.sources import SourceSettings
+from infra.config.fields import (
+    EventBus,
+    KeyArn,
+    ScheduleExpression,
+    ServiceName,
+    TimeZone,
+    WriteAction,
+)
+from infra.config.grants import ReadGrants
+
+
+class CommonSettings(ReadGrants, SourceSettings):
+    """Settings of `[[stacks]]` and `[[fleets]]`. A value in `[defaults]` applies to tables without one."""
+
+    state_kms_key_arn: KeyArn | None = None
+    """Customer managed KMS key of the state bucket, if any. Not for tables with a role."""
+    schedule: ScheduleExpression = "rate(1 hour)"
+    """EventBridge Scheduler expression for scans."""
+    timezone: TimeZone = "UTC"
+    """Time zone of `cron(...)` schedules."""
+    undeclared: Literal["report", "drift", "ignore"] = "drift"
+    """How to treat values that were added outside the template."""
+    attribution: bool = True
+    """Look up who made each change in CloudTrail event history."""
+    watch_events: bool = False
+    """Also scan a resource whenever CloudTrail reports a write to it."""
+    security_hub: bool = False
+    """Import findings into Security Hub CSPM, in the stack's own account and region."""
+    event_bus: EventBus | None = None
+    """Name or ARN of the event bus that receives new, changed and resolved findings."""
+    chat: bool = False
+    """Also publish alerts to the chat topic."""
+    revert: bool = False
+    """Allow revert requests. Driftwarden's own stacks do not inherit it."""
+    extra_write_actions: list[WriteAction] = []
+    """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
+    pass_roles: list[RoleArn] = []
+    """Roles that reverts may pass, in addition to those in `state_file`. With neither, any role."""
+    pass_roles_to: list[ServiceName] = []
+    """Services that roles may be passed to. Defaults to those of the stack's resource types."""

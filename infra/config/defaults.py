@@ -1,0 +1,115 @@
+"""The `[defaults]` table."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from pydantic import Field, model_validator
+
+from driftwarden.core.settings import OwnerName
+from infra.config.common import CommonSettings
+from infra.config.cron import MAX_WINDOW_MINUTES
+from infra.config.fields import (
+    CallerPattern,
+    DeploymentName,
+    ExternalId,
+    GroupName,
+    HttpsUrl,
+    PolicyArn,
+    Subscriber,
+    TagKey,
+    TagValue,
+    TimeSpan,
+)
+from infra.config.reminders import Reminders
+from infra.config.validators import SECONDS_PER_UNIT
+
+
+class DeploymentDefaults(CommonSettings):
+    """The `[defaults]` table: deployment-wide settings, and defaults for the common settings."""
+
+    deployment: DeploymentName = "Driftwarden"
+    """Prefix of the CloudFormation stack names. Must be unique per account."""
+    scanner_stacks: int = Field(default=10, ge=1, le=500)
+    """Number of CloudFormation stacks that hold the scanners. Changing it redistributes them."""
+    alert_subscriptions: list[Subscriber] = []
+    """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
+    alert_owners: dict[OwnerName, list[Subscriber]] = {}
+    """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
+    alarm_subscriptions: list[Subscriber] = []
+    """Subscribers to the alarms about Driftwarden itself. Defaults to `alert_subscriptions`."""
+    heartbeat_url: HttpsUrl | None = None
+    """URL of a dead man's switch. It receives a GET request after each completed scheduled scan."""
+    owner_tag: TagKey | None = None
+    """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
+    report_retention_days: int = Field(default=400, ge=1, le=3650)
+    """Days until a stored report expires. The latest report of each stack is always kept."""
+    object_lock: Literal["governance", "compliance"] | None = None
+    """S3 Object Lock mode of the reports bucket, applied for the retention period."""
+    log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
+    """Retention of the CloudWatch log groups."""
+    flexible_window_minutes: int | None = Field(default=None, ge=0, le=MAX_WINDOW_MINUTES)
+    """Longest delay of a scheduled scan. If unset, scans are spread over their interval to save API quota."""
+    metrics: Literal["stack", "deployment", "none"] = "none"
+    """Publish nine custom CloudWatch metrics (2.70 USD a month) per stack, or per account and region."""
+    alarms: Literal["stack", "deployment"] = "stack"
+    """Create two alarms per stack, or one set for the deployment."""
+    reserved_concurrency: int | None = Field(default=None, ge=1)
+    """Reserved Lambda concurrency per scanner. None is reserved by default."""
+    batch_window_seconds: int = Field(default=60, ge=1, le=300)
+    """Batching window for change events, for stacks with `watch_events`."""
+    deployers: list[CallerPattern] = []
+    """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
+    tags: dict[TagKey, TagValue] = {}
+    """Tags for all resources, in addition to `application = driftwarden`."""
+    external_id: ExternalId = "driftwarden"
+    """External id used to assume roles in other accounts."""
+    permissions_boundary: PolicyArn | None = None
+    """Managed policy used as the permissions boundary of every role in the deployment."""
+    reminders: Reminders = {}
+    """Time between reminders for `critical` (4h), `high` (24h), `medium` (7d), `low` (7d) or `all`."""
+    approval_timeout: TimeSpan = "24h"
+    """How long a requested revert waits for a decision."""
+    four_eyes: bool = True
+    """Require CloudTrail to show that requester and approver are different people.
+
+    If disabled, anyone who can start both state machines can approve their own request.
+    """
+    approvers: list[CallerPattern] = []
+    """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
+    approvals: int = Field(default=1, ge=1, le=10)
+    """Number of people who must approve the same selection."""
+    approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
+    """ARN patterns by group name. At least one member of each group must approve."""
+    personal_identities: list[CallerPattern] = []
+    """ARN patterns of roles and users that are each the only identity of one person or program.
+
+    Session names identify a person only for IAM Identity Center roles; otherwise the caller chooses them.
+    """
+    approval_subscriptions: list[Subscriber] = []
+    """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
+    outcome_subscriptions: list[Subscriber] = []
+    """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
+
+    @model_validator(mode="after")
+    def _validate_approver_settings(self) -> DeploymentDefaults:
+        settings = {
+            "approvers": bool(self.approvers),
+            "approvals": self.approvals > 1,
+            "approver_groups": bool(self.approver_groups),
+            "personal_identities": bool(self.personal_identities),
+        }
+        configured = [name for name, is_set in settings.items() if is_set]
+        if configured and not self.four_eyes:
+            raise ValueError(f"{', '.join(configured)}: not used with four_eyes = false; remove one")
+        return self
+
+    @property
+    def resource_tags(self) -> dict[str, str]:
+        """Tags applied to every resource of the deployment."""
+        return {"application": "driftwarden", **self.tags}
+
+    @property
+    def approval_seconds(self) -> int:
+        """The approval timeout in seconds."""
+        return int(self.approval_timeout[:-1]) * SECONDS_PER_UNIT[self.approval_timeout[-1]]

@@ -1,0 +1,186 @@
+"""The `[[stacks]]` and `[[fleets]]` tables."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, Final, Self
+
+from pydantic import Field, ValidationInfo, field_validator
+
+from driftwarden.core.settings import RoleArn, Source
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.fleet.deployment import has_own_name
+from driftwarden.fleet.sources import FleetDefinition
+from infra.config.common import CommonSettings
+from infra.config.defaults import DeploymentDefaults
+from infra.config.fields import (
+    FleetName,
+    Region,
+    StackName,
+    TypeName,
+)
+from infra.config.grants import ReadGrants, is_template_reader
+from infra.config.state_file import read_state_file
+
+_PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
+_REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)
+_WITH_ROLE: Final = "with role_arn; grant it to that role in its account"
+
+
+class StackTable(CommonSettings):
+    """Base of `[[stacks]]` and `[[fleets]]`. In a `DeploymentConfig`, a table holds its effective values."""
+
+    @property
+    @abstractmethod
+    def reader_role_arns(self) -> list[str]:
+        """The configured reader roles in other accounts."""
+
+    @property
+    def is_remote(self) -> bool:
+        return bool(self.reader_role_arns)
+
+    def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
+        """Return the table with its effective values.
+
+        A default that cannot apply to this table is skipped. The same value in the table itself is an error.
+
+        Raises:
+            ValueError: The effective values contradict each other.
+        """
+        names = CommonSettings.model_fields.keys() - self._list_inapplicable_defaults(defaults)
+        table = self.inherit(defaults, names - {*_REVERT_SETTINGS})
+        if table.revert:
+            table = table.inherit(defaults, ["extra_write_actions"])
+        if "iam:PassRole" in table.extra_write_actions:
+            table = table.inherit(defaults, _PASS_ROLE_SETTINGS)
+        table._validate()
+        return table
+
+    def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
+        names = {"state_kms_key_arn"} if self.is_remote else set()
+        if not all(map(is_template_reader, self.reader_role_arns)):
+            names.update(ReadGrants.model_fields)
+        return names
+
+    def _validate(self) -> None:
+        """Check the settings that depend on each other. Either may come from `[defaults]`."""
+        self._reject_unless(self.revert, _REVERT_SETTINGS, "without revert = true")
+        self._reject_unless(
+            "iam:PassRole" in self.extra_write_actions,
+            _PASS_ROLE_SETTINGS,
+            "without iam:PassRole in extra_write_actions",
+        )
+        self.require_template_roles(self.reader_role_arns)
+        self._reject_unless(not self.is_remote, ["state_kms_key_arn"], _WITH_ROLE)
+
+    def _reject_unless(self, is_used: bool, names: Iterable[str], reason: str) -> None:
+        fields = type(self).model_fields
+        configured = [name for name in names if getattr(self, name) != fields[name].default]
+        if configured and not is_used:
+            raise ValueError(f"{', '.join(configured)}: not used {reason}")
+
+
+class WatchedStack(StackTable):
+    """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
+
+    name: StackName
+    """Stack name, as `driftwarden stacks` lists it."""
+    region: Region
+    """Region of the stack."""
+    source: Source = SourceKind.CDKD
+    role_arn: RoleArn | None = None
+    """Role to assume to read state and resources in another account."""
+    resource_types: list[TypeName] | None = Field(default=None, min_length=1)
+    """Restrict the scanner's role to reading these types."""
+    batch_reads: bool = True
+    """Allow batch reads, such as listing all IAM roles of the account."""
+    revert_role_arn: RoleArn | None = None
+    """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
+    state_file: str | None = None
+    """A copy of the stack's state record, relative to the configuration file, to derive the types from."""
+
+    @field_validator("state_file")
+    @classmethod
+    def _validate_state_file(cls, value: str | None, info: ValidationInfo) -> str | None:
+        if value is None:
+            return None
+        path = Path((info.context or {}).get("folder", "."), value)
+        read_state_file(path)
+        return str(path)
+
+    def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
+        ref = self.inherit(defaults, ["source"]).ref
+        own = {"revert"} if has_own_name(ref, defaults.deployment) else set()
+        return super()._list_inapplicable_defaults(defaults) | own
+
+    def _validate(self) -> None:
+        if self.resource_types is not None and self.state_file is not None:
+            raise ValueError("give resource_types or state_file, not both")
+        if self.state_file and self.source != SourceKind.CDKD:
+            raise ValueError("state_file: only cdkd stacks have one; use resource_types")
+        if self.revert and self.role_arn and not self.revert_role_arn:
+            raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
+        self._reject_unless(self.revert, ["revert_role_arn"], "without revert = true")
+        super()._validate()
+        self._reject_unless(self.is_remote, ["revert_role_arn"], "without role_arn")
+        self._reject_unless(not self.is_remote, ["resource_types", "state_file", "batch_reads"], _WITH_ROLE)
+
+    @property
+    def reader_role_arns(self) -> list[str]:
+        return [self.role_arn] if self.role_arn else []
+
+    def is_nested_in(self, ancestor: WatchedStack) -> bool:
+        """Return whether this stack is a descendant of `ancestor`."""
+        return self.ref.is_nested_in(ancestor.ref) and self.identity[0] == ancestor.identity[0]
+
+    @property
+    def ref(self) -> StackRef:
+        return StackRef(self.name, self.region, self.source)
+
+    @property
+    def identity(self) -> tuple[str, str, str]:
+        """Unique (account, region, qualified name). The account is empty for the deployment's own."""
+        return self.role_arn.split(":")[4] if self.role_arn else "", self.region, self.ref.qualified_name
+
+    @property
+    def passes_any_role(self) -> bool:
+        """Whether reverts have `iam:PassRole` without a list of roles."""
+        known = self.pass_roles or (self.state_file and read_state_file(Path(self.state_file)).roles)
+        return "iam:PassRole" in self.extra_write_actions and not known
+
+
+class ScheduledFleet(StackTable, FleetDefinition):
+    """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
+
+    name: FleetName
+    """Unique name, used in reports and in the name of the state machine."""
+    source: Source = SourceKind.CDKD
+    max_concurrency: int = Field(default=20, ge=1, le=1000)
+    """Number of stacks scanned concurrently in all accounts and regions together."""
+    max_concurrency_per_region: int = Field(default=1, ge=1, le=1000)
+    """Number of stacks scanned concurrently in one region of one account. Each may use half of a quota."""
+    tolerated_failure_percentage: int = Field(default=25, ge=0, le=100)
+    """If more of the fleet's scans fail in one account and region, the run stops until it is redriven."""
+    digest: bool = False
+    """Send one alert per run and owner instead of one per stack."""
+
+    def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
+        return super()._list_inapplicable_defaults(defaults) | ({"chat"} if self.digest else set())
+
+    def _validate(self) -> None:
+        super()._validate()
+        if self.profile:
+            raise ValueError("profile: only the command line has profiles; remove it")
+        if self.digest and self.chat:
+            raise ValueError("chat: needs per-stack alerts, which digest = true disables")
+
+    @property
+    def reader_role_arns(self) -> list[str]:
+        return self.role_arns
+
+    @property
+    def discovery_settings(self) -> dict[str, Any]:
+        """The non-default settings that stack discovery needs, as JSON values."""
+        return self.model_dump(mode="json", exclude_defaults=True, include={*FleetDefinition.model_fields})
