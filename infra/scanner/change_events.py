@@ -14,22 +14,19 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES
-from driftwarden.scan.attribution.events import get_event_source
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
 from infra.config.models import WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use
-from infra.iam.reads import get_resource_types
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
     get_changes_queue_name,
 )
+from infra.scanner.event_pattern import build_event_pattern
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
 from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
-MAX_SOURCES_PER_RULE = 40
-"""Keeps an event pattern within EventBridge's limit of 2,048 characters."""
 TIMEOUT_MINUTES = 1
 _BATCH_SIZE = 1000
 _MAX_RECEIVE_COUNT = 5
@@ -56,7 +53,7 @@ class ChangeEventPipeline(Construct):
         self._shared = shared
         self._scanners = scanners
         self.queue = self._create_queue()
-        self._create_rules()
+        self._create_rule()
         self.watcher = self._create_watcher()
         self.ignore_revert_roles([])
         self._add_event_source()
@@ -89,7 +86,7 @@ class ChangeEventPipeline(Construct):
     def _dead_letter_queue(self) -> sqs.IQueue:
         return self._shared.dead_letter_queue
 
-    def _create_rules(self) -> None:
+    def _create_rule(self) -> None:
         # Imported queues stop the CDK from adding grants that are wider than the ones below.
         target = targets.SqsQueue(
             sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
@@ -97,23 +94,17 @@ class ChangeEventPipeline(Construct):
             max_event_age=cdk.Duration.hours(1),
             retry_attempts=10,
         )
-        for number, sources in enumerate(_split_sources(list_event_sources(self._stacks)), 1):
-            logical_id = allocate_logical_id(self, f"Rule{number}")
-            rule = events.Rule(
-                self,
-                f"Rule{number}",
-                description="Driftwarden: CloudTrail write events",
-                event_pattern=events.EventPattern(
-                    # Only AWS can publish events with this prefix.
-                    source=events.Match.prefix("aws."),
-                    detail_type=["AWS API Call via CloudTrail"],
-                    detail=build_detail_pattern(sources),
-                ),
-                targets=[target],
-            )
-            override_logical_id(rule, logical_id)
-            for queue in (self.queue, self._dead_letter_queue):
-                queue.add_to_resource_policy(_allow_rule_delivery(queue, rule, number))
+        logical_id = allocate_logical_id(self, "Rule1")
+        rule = events.Rule(
+            self,
+            "Rule1",
+            description="Driftwarden: CloudTrail write events",
+            event_pattern=build_event_pattern(),
+            targets=[target],
+        )
+        override_logical_id(rule, logical_id)
+        for queue in (self.queue, self._dead_letter_queue):
+            queue.add_to_resource_policy(_allow_rule_delivery(queue, rule))
         self._shared.key.add_to_resource_policy(
             iam.PolicyStatement(
                 sid="EventsToQueue",
@@ -176,21 +167,6 @@ class ChangeEventPipeline(Construct):
         )
 
 
-def list_event_sources(stacks: Sequence[WatchedStack]) -> list[str]:
-    """Return the sorted CloudTrail `eventSource` values for the resource types of the stacks."""
-    return sorted({get_event_source(name) for watched in stacks for name in get_resource_types(watched)})
-
-
-def build_detail_pattern(sources: Sequence[str]) -> dict[str, object]:
-    """Build the `detail` pattern for successful management writes in any account and region."""
-    return {
-        "eventSource": list(sources),
-        "eventCategory": ["Management"],
-        "readOnly": [False],
-        "errorCode": [{"exists": False}],
-    }
-
-
 def build_watcher_settings(stacks: Sequence[WatchedStack]) -> dict[str, str]:
     """Map each `account/region/stack` to its `undeclared` mode."""
     return {"/".join(watched.identity): watched.undeclared for watched in stacks}
@@ -200,16 +176,11 @@ def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str
     return sorted({watched.revert_role_arn for watched in stacks if watched.revert_role_arn})
 
 
-def _allow_rule_delivery(queue: sqs.IQueue, rule: events.Rule, number: int) -> iam.PolicyStatement:
+def _allow_rule_delivery(queue: sqs.IQueue, rule: events.Rule) -> iam.PolicyStatement:
     return iam.PolicyStatement(
-        sid=f"Events{number}",
+        sid="Events",
         principals=[iam.ServicePrincipal("events.amazonaws.com")],
         actions=["sqs:SendMessage"],
         resources=[queue.queue_arn],
         conditions={"ArnEquals": {"aws:SourceArn": rule.rule_arn}},
     )
-
-
-def _split_sources(sources: Sequence[str]) -> Iterator[Sequence[str]]:
-    for start in range(0, len(sources), MAX_SOURCES_PER_RULE):
-        yield sources[start : start + MAX_SOURCES_PER_RULE]

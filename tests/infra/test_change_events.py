@@ -10,8 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
-from infra.config.models import WatchedStack, load_config
-from infra.scanner.change_events import MAX_SOURCES_PER_RULE, build_detail_pattern, list_event_sources
+from infra.config.models import load_config
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions, find_by_prefix, find_statement
 
@@ -29,23 +28,19 @@ def find_rules(actual: SynthesizedApp) -> list[dict[str, Any]]:
     ]
 
 
-def test_rule_matches_successful_writes_to_watched_types(example: SynthesizedApp) -> None:
+def test_rule_matches_successful_writes_of_every_service(example: SynthesizedApp) -> None:
     (rule,) = find_rules(example)
     detail = rule["EventPattern"]["detail"]
-    assert detail["eventSource"] == [
-        f"{name}.amazonaws.com" for name in ("dynamodb", "iam", "lambda", "s3", "sqs")
-    ]
+    assert "eventSource" not in detail
+    assert {"CreateLogStream", "StartExecution"} <= set(detail["eventName"][0]["anything-but"])
     assert (detail["readOnly"], detail["errorCode"]) == ([False], [{"exists": False}])
     assert rule["EventPattern"]["detail-type"] == ["AWS API Call via CloudTrail"]
     assert rule["EventPattern"]["source"] == [{"prefix": "aws."}], "only AWS can publish this source"
 
 
 def test_pattern_fits_eventbridge_quota(example: SynthesizedApp) -> None:
-    sources = list_event_sources([WatchedStack(name="Shop", region="eu-central-1")])
-    assert len(sources) > MAX_SOURCES_PER_RULE, "more than one rule is needed"
-    longest = sorted(sources, key=len)[-MAX_SOURCES_PER_RULE:]
-    pattern = find_by_prefix(example.find_resources("AWS::Events::Rule"), "ChangesRule1")["EventPattern"]
-    assert len(json.dumps(pattern | {"detail": build_detail_pattern(longest)})) <= MAX_PATTERN_CHARS
+    (rule,) = find_rules(example)
+    assert len(json.dumps(rule["EventPattern"])) <= MAX_PATTERN_CHARS
 
 
 def test_failed_events_go_to_dead_letter_queue(example: SynthesizedApp) -> None:

@@ -30,7 +30,7 @@ from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.text import format_report
-from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
+from driftwarden.scan.attribution.lookup import EventHistory, LookupResult
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING, ScanSettings, scan_single_resource
@@ -100,14 +100,12 @@ def explain_resource(
     findings = sort_findings(report.findings)
     lookup = None
     if who and findings:
-        lookup = look_up_attribution(
-            record,
-            findings,
+        lookup = EventHistory(
             session.clients,
             region=state.ref.region,
             since=_parse_deploy_time(state.origin.last_modified),
             now=datetime.now(UTC),
-        )
+        ).look_up(record, findings)
     options = (*list_state_options(state.ref, state.origin, session.clients.account_id), *extra_options)
     commands = StackCommands(ref, options, gate=_find_gate(session, ref, reports_bucket))
     steps = _suggest_next_steps(report, commands, stack_history, attributed=who)

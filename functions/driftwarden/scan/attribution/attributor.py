@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
@@ -15,10 +15,6 @@ from driftwarden.core.model import StackState
 
 if TYPE_CHECKING:
     from driftwarden.scan.attribution.events import Attribution
-
-MAX_RESOURCES: Final = 12
-"""Limit per scan. At CloudTrail's quota of two requests per second, this takes at most 30 seconds."""
-_REQUEST_INTERVAL_SECONDS: Final = 0.5
 
 log = logging.getLogger(__name__)
 
@@ -44,7 +40,7 @@ class Attributor:
         first CloudTrail error is logged and ends the search.
 
         Args:
-            logical_ids: Resources in priority order. At most `MAX_RESOURCES` are looked up.
+            logical_ids: Resources in priority order. The number of requests is limited.
             now: End of the search window.
             sleep: Waits the given number of seconds between requests.
 
@@ -52,24 +48,15 @@ class Attributor:
             Attributions by logical id, for the resources with a matching event.
         """
         # Imported lazily: most scans find no drift.
-        from driftwarden.scan.attribution.lookup import look_up_attribution
+        from driftwarden.scan.attribution.lookup import EventHistory
 
-        since = self.state.origin.last_modified
+        deployed = self.state.origin.last_modified
+        since = datetime.fromisoformat(deployed) if deployed else None
+        history = EventHistory(self.clients, region=self.state.ref.region, since=since, now=now, sleep=sleep)
         attributions: dict[str, Attribution] = {}
-        requested = [logical_id for logical_id in logical_ids if logical_id in self.state.records]
-        requested = requested[:MAX_RESOURCES]
-        for index, logical_id in enumerate(requested):
-            if index:
-                sleep(_REQUEST_INTERVAL_SECONDS)
-            result = look_up_attribution(
-                self.state.records[logical_id],
-                [f for f in self.findings if f.logical_id == logical_id and not f.suppression],
-                self.clients,
-                region=self.state.ref.region,
-                since=datetime.fromisoformat(since) if since else None,
-                now=now,
-                sleep=sleep,
-            )
+        for logical_id in filter(self.state.records.__contains__, logical_ids):
+            changes = [f for f in self.findings if f.logical_id == logical_id and not f.suppression]
+            result = history.look_up(self.state.records[logical_id], changes)
             if result.error:
                 log.warning("Could not attribute the changes: %s", result.error)
                 break

@@ -18,6 +18,7 @@ from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.partition import get_partition
+from driftwarden.scan.attribution.operations import get_operation_name, is_configuration_change
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
@@ -42,11 +43,9 @@ _EVENT_SOURCES: Final = {
     "CertificateManager": "acm",
     "CloudWatch": "monitoring",
     "Cognito": "cognito-idp",
-    "ApiGatewayV2": "apigateway",
     "DocDB": "rds",
     "Neptune": "rds",
     "EFS": "elasticfilesystem",
-    "ElasticLoadBalancingV2": "elasticloadbalancing",
     "KinesisFirehose": "firehose",
     "StepFunctions": "states",
     "ApplicationAutoScaling": "autoscaling",
@@ -58,16 +57,16 @@ _EVENT_SOURCES: Final = {
     "Elasticsearch": "es",
     "EventSchemas": "schemas",
     "InspectorV2": "inspector2",
-    "KinesisAnalyticsV2": "kinesisanalytics",
     "Location": "geo",
     "MSK": "kafka",
     "MWAA": "airflow",
     "Macie": "macie2",
     "OpenSearchServerless": "aoss",
     "OpenSearchService": "es",
+    "S3ObjectLambda": "s3",
     "WAFRegional": "waf-regional",
 }
-_GLOBAL_SERVICES: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets"})
+_GLOBAL_SERVICES: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets", "Organizations"})
 _IDENTITY_LABELS: Final = {
     "Root": ("the account's root user", ""),
     "AWSService": ("AWS service", "invokedBy"),
@@ -119,8 +118,11 @@ def get_event_source(resource_type: str) -> str:
 
 
 def _hyphenate_service(resource_type: str) -> str:
-    """Spell a type's service as its IAM actions do: `NetworkFirewall` becomes `network-firewall`."""
-    name, schema = _get_service(resource_type).lower(), get_schema(resource_type)
+    """Spell a type's service as its IAM actions do: `NetworkFirewall` becomes `network-firewall`.
+
+    A second version of a service, such as `ApiGatewayV2`, logs under the name of the first.
+    """
+    name, schema = _get_service(resource_type).removesuffix("V2").lower(), get_schema(resource_type)
     prefixes = (action.partition(":")[0] for action in (schema.read_actions if schema else ()))
     return next((prefix for prefix in prefixes if prefix.replace("-", "") == name), name)
 
@@ -149,7 +151,7 @@ def find_attribution(
     """Select the most certain event that explains the changes, preferring the newest.
 
     Args:
-        records: Full CloudTrail records in any order. Only successful writes that name the resource count.
+        records: Full CloudTrail records in any order. Only configuration changes of the resource count.
         changes: The changes to explain; empty for a deleted resource.
         physical_id: Physical id of the resource.
         resource_type: CloudFormation type name.
@@ -164,7 +166,9 @@ def find_attribution(
             certainty=_rate_addition(record, changes, resource_type) or _rate_certainty(record, changes),
         )
         for record in records
-        if _is_write_to_service(record, source) and ids & _list_referenced_names(record)
+        if record.get("eventSource") == source
+        and is_configuration_change(record)
+        and ids & _list_referenced_names(record)
     ]
     newest_first = sorted(candidates, key=lambda candidate: candidate.event.time, reverse=True)
     return min(newest_first, key=lambda candidate: CERTAINTIES.index(candidate.certainty), default=None)
@@ -185,15 +189,6 @@ def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
         ),
         tool=_detect_tool(record),
     )
-
-
-def is_successful_write(record: Mapping[str, Any]) -> bool:
-    """Return whether the record is a successful write. `readOnly` can be a boolean or a string."""
-    return str(record.get("readOnly")).lower() != "true" and not record.get("errorCode")
-
-
-def _is_write_to_service(record: Mapping[str, Any], source: str) -> bool:
-    return is_successful_write(record) and record.get("eventSource") == source
 
 
 def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
@@ -219,8 +214,7 @@ def _rate_addition(
 ) -> Certainty | None:
     """Rate an event that creates the kind of child that was added. Return None for other events."""
     parent = find_parent_type(resource_type)
-    # Lambda appends an API version to its event names.
-    operation = re.sub(r"\d{8}.*", "", _as_string(record.get("eventName")))
+    operation = get_operation_name(record)
     names = {item.name for item in (parent.children if parent else ()) if item.created_by == operation}
     paths = [change.path for change in changes if change.kind is Kind.ADDITION and change.path[0] in names]
     if not paths or (

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from driftwarden.scan.attribution.events import get_resource_references, is_successful_write
+from driftwarden.scan.attribution.events import get_resource_references
+from driftwarden.scan.attribution.operations import is_configuration_change
 from driftwarden.scan.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
 
 
@@ -45,9 +46,10 @@ def match_writes(
         principals: Identifies the writes of deployments and reverts.
 
     Returns:
-        An `(index, write)` pair per resource; none for reads, failed calls and Driftwarden's own reverts.
+        An `(index, write)` pair per resource; none unless the record is a configuration change, and none
+        for Driftwarden's own reverts.
     """
-    if not is_successful_write(record) or _get_issuer_arn(record) in principals.revert_roles:
+    if not is_configuration_change(record) or _get_issuer_arn(record) in principals.revert_roles:
         return []
     names, origin = (
         hash_mentioned_identifiers(get_resource_references(record)),

@@ -15,9 +15,9 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.resources.registry import list_types
-from driftwarden.scan.attribution.attributor import MAX_RESOURCES, Attributor
+from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.attribution.events import find_attribution, get_event_region, get_event_source
-from driftwarden.scan.attribution.lookup import MAX_CALLS, look_up_attribution
+from driftwarden.scan.attribution.lookup import MAX_REQUESTS, MAX_REQUESTS_PER_RESOURCE, EventHistory
 from tests.support.report_builders import make_report
 from tests.unit.reports.timelines import make_drifted
 
@@ -84,6 +84,7 @@ class TestCertainty:
             {"readOnly": True},
             {"readOnly": "true"},
             {"errorCode": "AccessDenied"},
+            {"eventName": "PurgeQueue"},
             {"eventSource": "sns.amazonaws.com"},
             {"requestParameters": {"queueUrl": f"{URL}-2"}},
             {"requestParameters": {"queueUrl": "https://elsewhere/orders-old"}},
@@ -153,10 +154,17 @@ def test_sources_and_regions_by_type() -> None:
     assert get_event_region(QUEUE, "eu-west-1") == "eu-west-1"
 
 
-class FakeCloudTrail:
-    """A CloudTrail client that returns queued responses and records requests."""
+TRAFFIC = make_event(eventName="PurgeQueue")
 
-    def __init__(self, *responses: Any) -> None:
+
+class FakeCloudTrail:
+    """A CloudTrail client that returns queued pages and records requests.
+
+    With `is_busy`, or until the queue is empty, each response has a next page.
+    """
+
+    def __init__(self, *responses: Any, is_busy: bool = False) -> None:
+        self.is_busy = is_busy
         self.responses = [*responses]
         self.requests: list[dict[str, Any]] = []
         self.sleeps: list[float] = []
@@ -166,33 +174,47 @@ class FakeCloudTrail:
         response = self.responses.pop(0) if self.responses else []
         if isinstance(response, Exception):
             raise response
-        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in response]}
+        more = {"NextToken": f"after-{len(self.requests)}"} if self.responses or self.is_busy else {}
+        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in response], **more}
 
     def run_lookup(self, since: datetime | None = None) -> Any:
         record = ResourceState(logical_id="Q", resource_type=QUEUE, physical_id=URL, properties={})
         clients = cast(Clients, SimpleNamespace(retrying_client=lambda *_: self))
-        return look_up_attribution(
-            record, TIMEOUT, clients, region="us-east-1", since=since, now=NOW, sleep=self.sleeps.append
-        )
+        history = EventHistory(clients, region="us-east-1", since=since, now=NOW, sleep=self.sleeps.append)
+        return history.look_up(record, TIMEOUT)
 
 
 class TestLookup:
     def test_stops_at_first_match(self) -> None:
-        trail = FakeCloudTrail([make_event()])
+        trail = FakeCloudTrail([make_event()], is_busy=True)
         assert trail.run_lookup().attribution.event.person == "ann@shop.example"
         assert len(trail.requests) == 1
 
-    def test_tries_names_then_event_source_with_delays(self) -> None:
-        trail = FakeCloudTrail([], [], [make_event()])
+    def test_tries_all_writes_names_and_service_at_half_of_the_quota(self) -> None:
+        trail = FakeCloudTrail([TRAFFIC], [TRAFFIC], [TRAFFIC], [make_event()])
         assert trail.run_lookup().attribution is not None
         keys = [requested["LookupAttributes"][0]["AttributeKey"] for requested in trail.requests]
-        assert keys == ["ResourceName", "ResourceName", "EventSource"]
-        assert trail.sleeps == [0.5, 0.5]
+        assert keys == ["ReadOnly", "ResourceName", "ResourceName", "EventSource"]
+        assert trail.sleeps == [1.0] * 3
+
+    def test_finds_an_edit_behind_a_page_of_ordinary_traffic(self) -> None:
+        trail = FakeCloudTrail(*[[TRAFFIC] * 50] * 4, [make_event()])
+        assert trail.run_lookup().attribution.event.name == "SetQueueAttributes"
+        assert trail.requests[-1]["NextToken"] == "after-1"
+
+    def test_looks_past_a_write_that_did_not_set_the_property(self) -> None:
+        tagging = make_event(eventName="TagQueue", requestParameters={"queueUrl": URL})
+        assert FakeCloudTrail([tagging], [make_event()]).run_lookup().attribution.certainty == "exact"
+
+    def test_throttling_does_not_advise_a_permission(self) -> None:
+        throttled = ClientError({"Error": {"Code": "ThrottlingException"}}, "LookupEvents")
+        assert FakeCloudTrail(throttled).run_lookup().error.endswith("try again later")
 
     def test_no_match_returns_empty_result_within_call_limit(self) -> None:
-        trail = FakeCloudTrail()
-        assert trail.run_lookup() == type(trail.run_lookup())()
-        assert len(trail.requests) <= 2 * MAX_CALLS
+        trail = FakeCloudTrail(is_busy=True)
+        result = trail.run_lookup()
+        assert (result.attribution, result.error) == (None, "")
+        assert len(trail.requests) == MAX_REQUESTS_PER_RESOURCE
 
     def test_the_window_begins_with_the_last_deploy(self) -> None:
         trail = FakeCloudTrail()
@@ -236,14 +258,15 @@ class TestAttributor:
             clients=cast(Clients, SimpleNamespace(retrying_client=lambda *_: trail)),
         )
 
-    def test_returns_attributions_by_logical_id(self) -> None:
-        trail = FakeCloudTrail([make_event()], [], [], [make_event()])
+    def test_resources_share_one_request(self) -> None:
+        trail = FakeCloudTrail([make_event()])
         attributions = self.make_attributor(trail, "A", "B").attribute(
             ["B", "A", "Unreadable"], NOW, sleep=trail.sleeps.append
         )
         assert {
             name: attribution.event.person for name, attribution in attributions.items()
         } == dict.fromkeys("BA", "ann@shop.example")
+        assert len(trail.requests) == 1
 
     def test_excludes_events_before_last_deploy(self) -> None:
         trail = FakeCloudTrail()
@@ -260,11 +283,11 @@ class TestAttributor:
         )
         assert len(trail.requests) == 1
 
-    def test_limits_number_of_resources(self) -> None:
-        trail = FakeCloudTrail()
+    def test_limits_number_of_requests(self) -> None:
+        trail = FakeCloudTrail(is_busy=True)
         names = [f"R{number}" for number in range(40)]
         self.make_attributor(trail, *names).attribute(names, NOW, sleep=trail.sleeps.append)
-        assert len(trail.requests) <= MAX_RESOURCES * MAX_CALLS <= 50
+        assert len(trail.requests) == MAX_REQUESTS
 
 
 def test_event_sources_match_the_service_models() -> None:

@@ -1,0 +1,25 @@
+"""The EventBridge pattern of change events."""
+
+from __future__ import annotations
+
+from aws_cdk import aws_events as events
+
+from driftwarden.scan.attribution.operations import FREQUENT_RUNTIME_OPERATIONS
+
+
+def build_event_pattern() -> events.EventPattern:
+    """Build the pattern for successful management writes of every service, in any account and region.
+
+    It names no services, because a stack can gain a resource of any type without a redeploy.
+    """
+    return events.EventPattern(
+        # Only AWS can publish events with this prefix.
+        source=events.Match.prefix("aws."),
+        detail_type=["AWS API Call via CloudTrail"],
+        detail={
+            "eventCategory": ["Management"],
+            "readOnly": [False],
+            "errorCode": [{"exists": False}],
+            "eventName": [{"anything-but": sorted(FREQUENT_RUNTIME_OPERATIONS)}],
+        },
+    )
