@@ -163,7 +163,7 @@ def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_pa
     [
         (
             '[defaults]\ndeployers = ["arn:aws:sts::111122223333:assumed-role/p/*"]\n' + SHOP,
-            "deployers: not used unless a stack has watch_events",
+            "deployers: not used unless a stack or fleet has watch_events",
         ),
         ('[defaults]\ndeployers = ["pipeline"]\n' + SHOP + "watch_events = true\n", "defaults.deployers.0"),
         ("[defaults]\nbatch_window_seconds = 301\n" + SHOP, "defaults.batch_window_seconds"),

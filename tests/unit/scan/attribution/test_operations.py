@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.remediation.permissions import list_write_actions
-from driftwarden.resources.registry import list_types
+from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.scan.attribution.operations import FREQUENT_RUNTIME_OPERATIONS, is_configuration_change
 
 TRAFFIC = [
@@ -92,7 +92,9 @@ def test_event_rules_exclude_only_ordinary_traffic() -> None:
 
 def test_every_operation_that_reverts_or_adds_a_child_is_a_change() -> None:
     actions = {*list_write_actions(spec.name for spec in list_types())}
-    actions |= {f"{spec.service}:{child.created_by}" for spec in list_types() for child in spec.children}
+    for spec in list_types():
+        parent = find_parent_type(spec.name)
+        actions |= {f"{spec.service}:{child.created_by}" for child in (parent.children if parent else ())}
     writes = [action for action in actions if not re.search(":(Describe|Get|List)", action)]
     assert [action for action in writes if not is_change(action)] == []
 
