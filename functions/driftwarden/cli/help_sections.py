@@ -1,8 +1,9 @@
-"""Sections for the commands and options in `--help`."""
+"""Sections for the commands and options in `--help`, and the replacements of removed ones."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 import click
@@ -25,7 +26,19 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Storage": ("--deployment", "--state-bucket", "--state-prefix", "--control-bucket", "--reports-bucket"),
     "AWS access": ("--profile", "--role-arn", "--region"),
 }  # fmt: skip
+REPLACEMENTS: Final[Mapping[str, str]] = {
+    "ocsf-compliance": "use `--format ocsf`",
+}
+"""What to do instead, by removed command, flag or value."""
 _MAX_SUMMARY_LENGTH: Final = 200
+
+
+def format_usage_error(error: click.ClickException, arguments: Sequence[str]) -> str:
+    """Return the error's message, or the replacement of the removed name that caused it."""
+    message = error.format_message()
+    given = {part for argument in arguments for part in argument.split("=")}
+    removed = [word for word in re.findall(r"[\w-]+", message) if word in given and word in REPLACEMENTS]
+    return f"{removed[0]} was removed: {REPLACEMENTS[removed[0]]}." if removed else message
 
 
 class SectionedGroup(click.Group):

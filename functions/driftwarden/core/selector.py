@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
+from driftwarden.core.construct_paths import find_logical_id
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, matches_path, parse_path
 from driftwarden.core.model import Path
 
 NOT_SELECTED: Final = "not selected"
-
-_CDK_HASH: Final = re.compile(r"[0-9A-F]{8}$")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,7 +44,7 @@ class ResourceSelector:
         """Complete the ids that lack their CDK hash. Raises UsageError if one is ambiguous."""
         expanded: dict[str, tuple[Path, ...]] = {}
         for name, paths in self.paths.items():
-            logical_id = expand_logical_id(name, logical_ids)
+            logical_id = find_logical_id(name, dict.fromkeys(logical_ids, ""))
             is_whole = not paths or expanded.get(logical_id) == ()
             expanded[logical_id] = () if is_whole else (*expanded.get(logical_id, ()), *paths)
         return ResourceSelector(paths=expanded)
@@ -88,20 +86,6 @@ class ResourceSelector:
 
 
 SELECT_ALL: Final = ResourceSelector()
-
-
-def expand_logical_id(name: str, logical_ids: Collection[str]) -> str:
-    """Return the logical id that is `name` plus a CDK hash, or `name` if it is exact or unknown.
-
-    Raises:
-        UsageError: Several logical ids match.
-    """
-    if name in logical_ids:
-        return name
-    matches = sorted(logical_id for logical_id in logical_ids if _CDK_HASH.sub("", logical_id) == name)
-    if len(matches) > 1:
-        raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")
-    return matches[0] if matches else name
 
 
 def parse_path_argument(text: str) -> Path:

@@ -13,6 +13,7 @@ from driftwarden.cli.commands.session import (
     resolve_stack_refs,
     warn_about_stack,
 )
+from driftwarden.core.construct_paths import find_logical_id
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError, ValueUnavailable
 from driftwarden.core.model import (
     DeletedResource,
@@ -24,7 +25,6 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
-from driftwarden.core.selector import expand_logical_id
 from driftwarden.remediation.permissions import (
     ASSET_READS,
     CLOUD_CONTROL_READ,
@@ -136,7 +136,7 @@ def _find_recording_stack(session: CommandSession, root: StackState, logical_id:
 
     def has_resource(state: StackState) -> bool:
         logical_ids = list_logical_ids(state)
-        return expand_logical_id(logical_id, logical_ids) in logical_ids
+        return find_logical_id(logical_id, logical_ids) in logical_ids
 
     if has_resource(root):
         return root
@@ -249,7 +249,7 @@ def get_readable_resource(state: StackState, logical_id: str) -> ResourceState:
         ReadError: Its type is never read, for example a custom resource.
     """
     stack = state.ref.name
-    logical_id = expand_logical_id(logical_id, list_logical_ids(state))
+    logical_id = find_logical_id(logical_id, list_logical_ids(state))
     record = state.records.get(logical_id)
     if record is None:
         for row in state.unreadable:

@@ -138,7 +138,7 @@ def apply_selector(
     Raises:
         UsageError: A selected logical id is ambiguous, or exists in none of the stacks.
     """
-    names = [list_logical_ids(stack) if isinstance(stack, StackState) else set() for stack in loaded]
+    names = [set(list_logical_ids(stack)) if isinstance(stack, StackState) else set() for stack in loaded]
     known = set[str]().union(*names)
     only = only.expand(known)
     if unknown := sorted(only.paths.keys() - known):
@@ -151,9 +151,10 @@ def apply_selector(
     ]
 
 
-def list_logical_ids(state: StackState) -> set[str]:
-    """Return a stack's logical ids, including those of malformed records."""
-    return {*state.records, *(row.logical_id for row in state.unreadable)}
+def list_logical_ids(state: StackState) -> dict[str, str]:
+    """Return a stack's logical ids, including those of malformed records, each with its construct path."""
+    paths = {name: record.construct_path for name, record in state.records.items()}
+    return paths | {row.logical_id: "" for row in state.unreadable}
 
 
 def warn_about_stack(session: CommandSession, ref: StackRef, warnings: Iterable[str]) -> None:

@@ -12,25 +12,18 @@ if TYPE_CHECKING:
 ReportRenderer: TypeAlias = Callable[[Sequence["ScanReport"]], bytes]
 
 
-def _create_lazy_renderer(module: str, function: str = "render") -> ReportRenderer:
+def _create_lazy_renderer(module: str) -> ReportRenderer:
 
     def write(scans: Sequence[ScanReport]) -> bytes:
-        render: ReportRenderer = getattr(import_module(f"{__name__}.{module}"), function)
+        render: ReportRenderer = import_module(f"{__name__}.{module}").render
         return render(scans)
 
     return write
 
 
 FORMATS: Final[Mapping[str, ReportRenderer]] = {
-    "jsonl": _create_lazy_renderer("jsonl"),
-    "html": _create_lazy_renderer("html"),
-    "sarif": _create_lazy_renderer("sarif"),
-    "junit": _create_lazy_renderer("junit"),
-    "markdown": _create_lazy_renderer("markdown"),
-    "csv": _create_lazy_renderer("csv"),
-    "ocsf": _create_lazy_renderer("ocsf", "render_detections"),
-    "ocsf-compliance": _create_lazy_renderer("ocsf", "render_compliance"),
-    "asff": _create_lazy_renderer("asff"),
+    name: _create_lazy_renderer(name)
+    for name in ("jsonl", "html", "sarif", "junit", "markdown", "csv", "ocsf", "asff")
 }
 """Renderers by `--format` name. `text` and `json` (see `cdkd.py`) are rendered from a `StackReport`."""
 

@@ -1,4 +1,4 @@
-"""Open Cybersecurity Schema Framework 1.5.0: detection findings (2004) and compliance findings (2003)."""
+"""Open Cybersecurity Schema Framework 1.5.0: detection findings (2004)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from driftwarden.version import __version__
 VERSION: Final = "1.5.0"
 
 _DETECTION: Final = 2004
-_COMPLIANCE: Final = 2003
 _CREATE: Final = 1
 _SEVERITIES: Final[Mapping[SeverityLevel, tuple[int, str]]] = {
     SeverityLevel.LOW: (2, "Low"),
@@ -30,44 +29,13 @@ _SEVERITIES: Final[Mapping[SeverityLevel, tuple[int, str]]] = {
 }
 
 
-def render_detections(scans: Sequence[ScanReport]) -> bytes:
+def render(scans: Sequence[ScanReport]) -> bytes:
     """Render a JSON array of Detection Findings, the class that most pipelines accept."""
-    return (
-        dumps(
-            [_build_detection(scan, finding) for scan in scans for finding in sort_findings(scan.findings)],
-            indent=True,
-        )
-        + b"\n"
-    )
+    events = [_build_event(scan, finding) for scan in scans for finding in sort_findings(scan.findings)]
+    return dumps(events, indent=True) + b"\n"
 
 
-def render_compliance(scans: Sequence[ScanReport]) -> bytes:
-    """Render a JSON array of Compliance Findings, with the recorded state as the default standard."""
-    return (
-        dumps(
-            [_build_compliance(scan, finding) for scan in scans for finding in sort_findings(scan.findings)],
-            indent=True,
-        )
-        + b"\n"
-    )
-
-
-def _build_detection(scan: ScanReport, finding: Finding) -> dict[str, Any]:
-    return {**_build_event(scan, finding, _DETECTION, "Detection Finding"), "is_alert": True}
-
-
-def _build_compliance(scan: ScanReport, finding: Finding) -> dict[str, Any]:
-    details = {
-        "control": finding.severity.rule,
-        "standards": [*finding.severity.controls] or ["recorded state of the stack"],
-        "status_id": 3,
-        "status": "Fail",
-        "desc": shorten(finding.severity.reason, 512),
-    }
-    return {**_build_event(scan, finding, _COMPLIANCE, "Compliance Finding"), "compliance": details}
-
-
-def _build_event(scan: ScanReport, finding: Finding, class_uid: int, class_name: str) -> dict[str, Any]:
+def _build_event(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     epoch_ms = int(parse_timestamp(scan.finished_at).timestamp() * 1000)
     severity_id, name = _SEVERITIES[finding.severity.level]
     return {
@@ -79,12 +47,12 @@ def _build_event(scan: ScanReport, finding: Finding, class_uid: int, class_name:
         },
         "category_uid": 2,
         "category_name": "Findings",
-        "class_uid": class_uid,
-        "class_name": class_name,
+        "class_uid": _DETECTION,
+        "class_name": "Detection Finding",
         "activity_id": _CREATE,
         "activity_name": "Create",
-        "type_uid": class_uid * 100 + _CREATE,
-        "type_name": f"{class_name}: Create",
+        "type_uid": _DETECTION * 100 + _CREATE,
+        "type_name": "Detection Finding: Create",
         "time": epoch_ms,
         "severity_id": severity_id,
         "severity": name,
@@ -116,4 +84,5 @@ def _build_event(scan: ScanReport, finding: Finding, class_uid: int, class_name:
             "finding_id": finding.id,
             "difference": format_difference(finding),
         },
+        "is_alert": True,
     }

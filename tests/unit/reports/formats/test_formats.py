@@ -225,16 +225,13 @@ class TestSarif:
 
 
 class TestOcsf:
-    @pytest.mark.parametrize(
-        ("name", "kind"), [("ocsf", "detection_finding"), ("ocsf-compliance", "compliance_finding")]
-    )
     def test_matches_schema(
-        self, schemas: OcsfJsonSchemaEmbedded, scan: ScanReport, hostile: ScanReport, name: str, kind: str
+        self, schemas: OcsfJsonSchemaEmbedded, scan: ScanReport, hostile: ScanReport
     ) -> None:
         # Skip validating the third-party schema itself, which takes seconds.
-        schema = schemas.get_class_schema(kind, ["cloud"])
+        schema = schemas.get_class_schema("detection_finding", ["cloud"])
         validator = jsonschema.validators.validator_for(schema)(schema)
-        events = json.loads(render(name, scan, hostile))
+        events = json.loads(render("ocsf", scan, hostile))
         assert len(events) == 6
         for event in events:
             validator.validate(event)

@@ -1,0 +1,71 @@
+"""Match command-line names with stacks and resources, by name or by CDK construct path.
+
+A resource's construct path is the `aws:cdk:path` of its template, such as `Prod/Shop/Orders/Resource`. It
+starts with the path of its stack, which for a nested stack starts with that of the parent.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from fnmatch import fnmatchcase
+from typing import Final
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.model import StackRef
+
+_CDK_HASH: Final = re.compile(r"[0-9A-F]{8}$")
+_DEFAULT_CHILD: Final = re.compile(r"(/Resource|/Default)+$")
+
+
+def is_construct_path(name: str) -> bool:
+    """Return whether an argument is a construct path. A slash after a colon is part of an ARN or a value."""
+    return "/" in name.partition(":")[0]
+
+
+def contains_construct(scope: str, path: str) -> bool:
+    """Return whether `path` is the construct `scope` or is inside it. `scope` may be a glob pattern."""
+    scope = scope.rstrip("/")
+    return bool(path) and (f"{path}/".startswith(f"{scope}/") or fnmatchcase(f"{path}/", f"{scope}/*"))
+
+
+def matches_stack(name: str, ref: StackRef, paths: Iterable[str] = ()) -> bool:
+    """Return whether a filter matches a stack, one of its ancestors, or one of the given constructs.
+
+    Args:
+        name: A stack name, a construct path, or a glob pattern of either.
+        ref: The stack.
+        paths: Construct paths of the stack's resources. To filter findings, pass only the finding's own.
+    """
+    # The CDK names the stack `Prod/Shop` `Prod-Shop` by default.
+    pattern = name.rstrip("/").replace("/", "-")
+    return any(fnmatchcase(stack, pattern) for stack in ref.lineage) or any(
+        contains_construct(name, path) for path in paths
+    )
+
+
+def has_default_name(ref: StackRef, path: str) -> bool:
+    """Return whether the CDK would give the top-level stack of `ref` its name if it contained `path`."""
+    return f"{path}/".replace("/", "-").startswith(f"{ref.root.name}-")
+
+
+def find_logical_id(name: str, paths: Mapping[str, str]) -> str:
+    """Return the logical id of the resource that `name` selects, or `name` itself if there is none.
+
+    Args:
+        name: A logical id, with or without its CDK hash, or a construct path, with or without `/Resource`.
+        paths: The stack's construct paths by logical id; empty text where there is none.
+
+    Raises:
+        UsageError: Several resources match.
+    """
+    if name in paths:
+        return name
+    matches = [key for key, path in paths.items() if path and path == name] or sorted(
+        key
+        for key, path in paths.items()
+        if name and name in (_CDK_HASH.sub("", key), _DEFAULT_CHILD.sub("", path))
+    )
+    if len(matches) > 1:
+        raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")
+    return matches[0] if matches else name
