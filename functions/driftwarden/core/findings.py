@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Literal, NewType, TypeAlias
+from typing import Any, ClassVar, Literal, NewType, TypeAlias
 
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.model import NotComparedCause, Outcome, Path, StackRef, StateOrigin
@@ -66,6 +66,13 @@ class Suppression:
     at: str = ""
     expires: str = ""
     pins_value: bool = False
+    key_fields: ClassVar[tuple[str, ...]] = ()
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+    @property
+    def is_exception(self) -> bool:
+        """Whether a person decided to tolerate the drift, with an acceptance or an ignore rule."""
+        return self.kind in (SuppressionKind.ACCEPTANCE, SuppressionKind.RULE)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -95,6 +95,7 @@ def _list_fields(cls: Any) -> list[tuple[str, str, Any, bool]]:
 
 _StoredPath = Annotated[str, AfterValidator(parse_path)]
 StoredActor = Annotated[ChangeActor, Record()]
+StoredSuppression = Annotated[Suppression, Record()]
 StoredOrigin = Annotated[StateOrigin, Record()]
 StoredPolicy = Annotated[DriftPolicy, Record()]
 StoredResource = Annotated[ResourceResult, Record(gaps=tuple[Annotated[Gap, Record(path=_StoredPath)], ...])]
@@ -103,7 +104,7 @@ StoredFinding = Annotated[
     Record(
         path=_StoredPath,
         severity=Annotated[Severity, Record()],
-        suppression=Annotated[Suppression, Record()],
+        suppression=StoredSuppression,
         status=Annotated[FindingStatus, Record(who=StoredActor)],
     ),
 ]

@@ -75,7 +75,7 @@ class StackEvaluator:
                 whole.path: (whole.expected, whole.live) for whole in map(result.redact, parents.values())
             },
         )
-        if resource.cause or not all(item.suppression for item in differences):
+        if resource.cause or any(not d.suppression or d.suppression.is_exception for d in differences):
             resource = add_identifiers(resource, self._scanner.state)
         return replace(
             result,

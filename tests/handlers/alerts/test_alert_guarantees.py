@@ -51,16 +51,16 @@ def _replace_queue(stack: WatchedStack) -> None:
     [
         ("Queue", lambda s: (s.live.update(Queue=30), s.deploy()), "resolved", "expected value again"),
         ("Queue", lambda s: s.revert("Queue", 30), "reverted", "a revert restored"),
-        ("Queue", lambda s: s.accept("Queue"), "accepted", f"{CALLER} accepted"),
+        ("Queue", lambda s: s.accept("Queue"), "accepted", f"accepted by {CALLER}"),
         ("Queue", lambda s: s.deploy(Queue=5), "declared", "template changed"),
         ("Queue", _remove_queue, "removed", "left the stack"),
         ("Queue", _replace_queue, "replaced", "replaced the resource"),
-        ("Ssh", lambda s: s.accept("Ssh"), "accepted", f"{CALLER} accepted"),
+        ("Ssh", lambda s: s.accept("Ssh"), "accepted", f"accepted by {CALLER}"),
         ("Ssh", lambda s: s.deploy(Ssh=5), "declared", "template changed"),
         ("Ssh", lambda s: (s.live.update(Ssh=0), s.deploy(Https=0)), "overwritten", "overwrote the edit"),
         ("Function", lambda s: s.live.update(Function=1), "resolved", "expected value again"),
         ("Function", lambda s: s.deploy(Function=2), "overwritten", "overwrote the edit"),
-        ("Function", lambda s: s.accept("Function"), "accepted", f"{CALLER} accepted"),
+        ("Function", lambda s: s.accept("Function"), "accepted", f"accepted by {CALLER}"),
     ],
 )
 def test_alert_says_why_a_finding_ended(

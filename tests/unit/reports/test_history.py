@@ -174,12 +174,26 @@ class TestResolution:
         timeline.scan(make_clean(), etag="e2")
         assert timeline.states == {"Queue.VisibilityTimeout": "resolved"}
 
-    def test_ignore_rule_closes_without_alert(self, timeline: ScanTimeline) -> None:
+    def test_ignore_rule_closes_with_its_reason(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
         hidden = as_ignored(make_drifted().changes[0], reason="tuned by hand")
+        (closed,) = timeline.scan(make_clean(changes=(hidden,))).closed
+        assert (closed.state, "tuned by hand" in closed.end_reason) == ("ignored", True)
         assert not timeline.scan(make_clean(changes=(hidden,))).is_alert_due
-        assert timeline.states == {"Queue.VisibilityTimeout": "ignored"}
         assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
+
+    def test_suppressed_finding_is_listed_until_a_scan_shows_that_it_ended(
+        self, timeline: ScanTimeline
+    ) -> None:
+        hidden = as_ignored(make_drifted().changes[0], reason="tuned by hand")
+        for resource in (make_clean(changes=(hidden,)), make_unread(), make_clean(changes=(hidden,))):
+            timeline.scan(resource)
+            (listed,) = timeline.history.suppressed
+            assert listed.suppression
+            assert (listed.level, listed.since) == ("medium", "2026-03-01T01:00:00Z")
+            assert listed.suppression.reason == "tuned by hand"
+        timeline.scan(make_clean())
+        assert timeline.history.suppressed == []
 
 
 def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> None:

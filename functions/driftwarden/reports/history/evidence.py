@@ -127,6 +127,8 @@ class ScanEvidence:
             # A closure is alerted late only if this scan confirms it.
             lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
             is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
+            if finding.state is FindingState.IGNORED:
+                return is_ignored
             return self._is_absent(finding) and not lacks_snapshot and not is_ignored
         return (
             self.document.covers(finding.logical_id)
@@ -154,12 +156,22 @@ class ScanEvidence:
         # The children of a collection share one object.
         return self._expectations.setdefault(expectation, expectation)
 
-    def get_accepting_principal(self, finding: TrackedFinding) -> str:
-        """Return who last accepted a value at the path of an accepted finding, redacted."""
-        if suppression := self._find_suppressions(finding).get(SuppressionKind.ACCEPTANCE):
-            return suppression.by
+    def get_suppression(self, finding: TrackedFinding, state: FindingState) -> Suppression | None:
+        """Return the redacted rule or acceptance that closed a finding with this state, if any."""
+        suppressions = self._find_suppressions(finding)
+        if state is not FindingState.ACCEPTED:
+            return suppressions.get(SuppressionKind.RULE) if state is FindingState.IGNORED else None
+        if suppression := suppressions.get(SuppressionKind.ACCEPTANCE):
+            return suppression
         acceptances = self._acceptances.find(finding.logical_id, finding.type, parse_path(finding.path))
-        return self.inputs.redactor.sanitize_text(max(acceptances, key=lambda a: a.accepted_at).accepted_by)
+        last, redact = max(acceptances, key=lambda a: a.accepted_at), self.inputs.redactor.sanitize_text
+        return Suppression(
+            kind=SuppressionKind.ACCEPTANCE,
+            by=redact(last.accepted_by),
+            at=last.accepted_at,
+            reason=redact(last.reason),
+            expires=last.expires,
+        )
 
     def explain_absence(self, finding: TrackedFinding) -> FindingState:
         """Return the new state of an open or ignored finding that is now missing or suppressed."""

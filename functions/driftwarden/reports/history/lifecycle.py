@@ -13,8 +13,8 @@ from typing import Any, Final
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Source, counts_as_drift
-from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.findings import Finding, Source, SuppressionKind, counts_as_drift
+from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.display import sort_findings
@@ -34,6 +34,7 @@ from driftwarden.reports.history.model import (
 )
 from driftwarden.reports.history.notices import track_notices
 from driftwarden.reports.history.reverts import check_reverts
+from driftwarden.version import __version__
 
 ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
 MAX_TRACKED_FINDINGS: Final = 5_000
@@ -75,6 +76,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "updated_at": now,
             "scan_id": document.scan_id,
             "findings": findings,
+            "suppressed": _list_suppressed(before, evidence),
             "scanned_at": before.scanned_at if document.is_partial else now,
             "state_uri": state.location if (state := document.state) else before.state_uri,
             "destroyed_at": (before.destroyed_at or now) if document.destroyed else "",
@@ -200,6 +202,10 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         state, since, transitions = FindingState.NEW, now, (*transitions, now)
     elif previous.digest != finding.digest:
         state, since, transitions = FindingState.CHANGED, now, (*transitions, now)
+    alerted = previous.alerted
+    if alerted and alerted.level is previous.level and previous.release != finding.release:
+        # Nothing happened in AWS if only the rules of a new release rate the value differently.
+        alerted = replace(alerted, level=finding.level) if alerted.digest == finding.digest else alerted
     return replace(
         finding,
         state=state,
@@ -208,7 +214,7 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         first_seen=previous.first_seen if previous.is_open else now,
         count=previous.count + 1,
         last_alerted=previous.last_alerted,
-        alerted=previous.alerted,
+        alerted=alerted,
         unconfirmed_by=previous.unconfirmed_by,
         delivered=previous.delivered,
         unknown_fields=previous.unknown_fields,
@@ -225,10 +231,9 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
         update["state"] = state if previous.is_open else previous.state
     elif state is not previous.state:
         update |= {"state": state, "since": now, "transitions": (*previous.transitions, now)}
-        if state is FindingState.ACCEPTED:
-            update["accepted_by"] = evidence.get_accepting_principal(previous)
-        if state is FindingState.IGNORED:
-            # A notice reports the rule. The finding is new again once no rule hides it.
+        update["suppression"] = evidence.get_suppression(previous, state)
+        if state is FindingState.IGNORED and not update["suppression"]:
+            # The operator changed the `undeclared` setting. The finding is new again once that is undone.
             update |= {"alerted": None, "unconfirmed_by": ""}
     return replace(previous, **update)
 
@@ -244,21 +249,51 @@ def _extract_findings(evidence: ScanEvidence) -> Iterator[TrackedFinding]:
         return
     if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
         yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
-    for finding in sort_findings(document.findings):
-        yield _create_finding(
-            document,
-            finding.logical_id,
-            format_path(finding.path),
-            finding.severity.level,
-            finding.live,
-            type=finding.resource_type,
-            kind=finding.kind,
-            is_drift=counts_as_drift(finding, document.policy),
-            expectation=evidence.get_expectation(finding.logical_id, finding.path),
-            rule=finding.severity.rule,
-            awaits_deployment=finding.awaits_deployment,
-            from_snapshot=finding.source is Source.SNAPSHOT,
-        )
+    yield from (_convert_finding(finding, evidence) for finding in sort_findings(document.findings))
+
+
+def _convert_finding(finding: Finding, evidence: ScanEvidence) -> TrackedFinding:
+    document = evidence.document
+    return _create_finding(
+        document,
+        finding.logical_id,
+        format_path(finding.path),
+        finding.severity.level,
+        finding.live,
+        type=finding.resource_type,
+        construct_path=document.get_identifiers(finding).get("constructPath", ""),
+        kind=finding.kind,
+        is_drift=counts_as_drift(finding, document.policy),
+        expectation=None
+        if finding.suppression
+        else evidence.get_expectation(finding.logical_id, finding.path),
+        rule=finding.severity.rule,
+        awaits_deployment=finding.awaits_deployment,
+        from_snapshot=finding.source is Source.SNAPSHOT,
+        suppression=finding.suppression,
+    )
+
+
+def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
+    """List the accepted and ignored findings. One that the scan could not check stays in the list."""
+    document, previous = evidence.document, {finding.key: finding for finding in before.suppressed}
+    origins = {finding.key: finding for finding in before.open_findings} | previous
+    findings = {
+        k: f for k, f in previous.items() if not evidence.was_compared(f.logical_id, parse_path(f.path))
+    }
+    for reported in document.findings:
+        findings.pop(key := document.get_key(reported), None)
+        if reported.suppression and reported.suppression.is_exception:
+            finding = _convert_finding(reported, evidence)
+            origin, is_rule = origins.get(key, finding), reported.suppression.kind is SuppressionKind.RULE
+            findings[key] = replace(
+                finding,
+                state=FindingState.IGNORED if is_rule else FindingState.ACCEPTED,
+                first_seen=origin.first_seen,
+                since=previous.get(key, finding).since,
+                who=origin.who if origin.digest == finding.digest else None,
+            )
+    return sorted(findings.values(), key=lambda finding: finding.level.rank)[:MAX_TRACKED_FINDINGS]
 
 
 def _create_finding(
@@ -280,6 +315,7 @@ def _create_finding(
         first_seen=now,
         last_seen=now,
         since=now,
+        release=__version__,
         **fields,
     )
 

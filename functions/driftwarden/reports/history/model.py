@@ -14,8 +14,9 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import Notice
-from driftwarden.reports.records import Record, StoredActor
+from driftwarden.reports.records import Record, StoredActor, StoredSuppression
 
 FLAPPING_THRESHOLD: Final = 3
 """Number of state transitions within a day at which a finding counts as flapping."""
@@ -114,7 +115,9 @@ class TrackedFinding:
         from_snapshot: True if it was detected by comparing with a snapshot.
         is_drift: False for a value that is only listed in reports, because of the `undeclared` setting.
         awaits_deployment: Its first alert can wait for another stack's deployment, which may explain it.
-        accepted_by: The principal whose acceptance closed it.
+        suppression: For an accepted or ignored finding: by whom, why and until when. Version 0.2.0 did not
+            store it.
+        release: The release that last rated it; empty for 0.2.0.
         alerted: The finding as of its last alert; None if it was never alerted, or its end was alerted.
         unconfirmed_by: Id of a scan or revert whose notification may have made `alerted` outdated.
         delivered: Fingerprint of the last delivered update, by sink name.
@@ -123,6 +126,7 @@ class TrackedFinding:
     key: str
     logical_id: str
     type: str
+    construct_path: str = ""
     path: Annotated[str, AfterValidator(lambda text: format_path(parse_path(text)))] = ""
     kind: Kind = Kind.MODIFIED
     level: SeverityLevel
@@ -140,7 +144,8 @@ class TrackedFinding:
     is_drift: bool = True
     awaits_deployment: bool = False
     expectation: Annotated[Expectation, Record()] | None = None
-    accepted_by: str = ""
+    suppression: StoredSuppression | None = None
+    release: str = ""
     alerted: Annotated[AlertedStatus, Record()] | None = None
     unconfirmed_by: str = ""
     delivered: dict[str, str] = field(default_factory=dict)
@@ -158,12 +163,10 @@ class TrackedFinding:
 
     @property
     def end_reason(self) -> str:
-        """Why the finding closed, in words; empty if it is open or ignored."""
+        """Why the finding closed, in words; empty if it is open or the `undeclared` setting hides it."""
         if self.state is FindingState.RESOLVED and not self.type:
             return "the scan works again" if self.logical_id == SCAN_FAILURE_ID else "everything was compared"
-        if self.state is FindingState.ACCEPTED and self.accepted_by:
-            return f"{self.accepted_by} accepted the live value"
-        return END_REASONS.get(self.state, "")
+        return format_suppression(self.suppression) if self.suppression else END_REASONS.get(self.state, "")
 
     @property
     def status(self) -> FindingStatus:
@@ -197,6 +200,8 @@ class FindingHistory(VersionedModel):
 
     Attributes:
         owner: Owner of the stack as of the last full scan.
+        suppressed: The findings that an acceptance or ignore rule covers now, most severe first, including
+            those that were never open. Each has its `suppression`.
         updated_at: End of the last scan, full or partial.
         scanned_at: End of the last full scan.
         deferred_since: When alerts were first deferred for the running deployment.
@@ -225,6 +230,7 @@ class FindingHistory(VersionedModel):
     scanned_at: Timestamp | Literal[""] = ""
     deferred_since: Timestamp | None = None
     findings: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
+    suppressed: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
     days: dict[_Date, str] = Field(default={})
     daily_counts: dict[_Date, dict[SeverityLevel, Annotated[int, Field(ge=0, lt=2**32)]]] = Field(default={})
     state_uri: str = ""

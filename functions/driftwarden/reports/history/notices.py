@@ -30,11 +30,13 @@ def track_notices(history: FindingHistory, evidence: ScanEvidence, *, was_destro
     """Return the history with the scan's new notices and any rule changes queued for an alert."""
     reported = [*evidence.document.notices, *_iter_suppression_notices(evidence.document)]
     announced = {notice.fingerprint or notice.message for notice in history.active_notices}
-    # The alert that closes a known finding as accepted or declared announces that value.
-    closing = (FindingState.ACCEPTED, FindingState.DECLARED)
+    # The alert that closes a known finding announces that value.
+    closing = (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED)
     announced.update(
         f"{f.key} {f.alerted.digest}" for f in history.findings if f.alerted and f.state in closing
     )
+    # Version 0.2.0 has announced these, even if it rated them too low for a notice.
+    announced.update(f"{f.key} {f.digest}" for f in history.findings if f.state in closing and not f.release)
     rules = _describe_rules(evidence)
     pending = [
         *(n for n in history.pending_notices if history.destroyed_at or n.kind != _DESTROYED.kind),
