@@ -11,8 +11,10 @@ from typing import Any, Final
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.notification import build_inventory_notification
+from coordinate_fleet.precedence import Precedence
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.inventory import (
     FleetMember,
@@ -44,10 +46,18 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     """
     clients = get_default_clients()
     bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
-    name, sources = str(event.fleet["name"]), resolve_sources(event, environment)
+    name, precedence = str(event.fleet["name"]), _build_precedence(event, environment)
     previous, corruption = load_inventory(bucket, name)
+    # A stack that another scanner took over has not been removed.
+    members = [
+        m for m in previous.members if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)
+    ]
     changes = refresh_inventory(
-        name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
+        name,
+        resolve_sources(event, environment),
+        partial(_list_stacks, precedence, {(member.role_arn, member.source) for member in members}),
+        previous.model_copy(update={"members": members}),
+        redact=redactor.sanitize_text,
     )
     regions_key = _write_scan_events(bucket, event, changes)
     inventory = changes.inventory
@@ -82,9 +92,23 @@ def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, st
         return empty, preserve_invalid(bucket, key, error, build_fleet_key(fleet, "replaced/")).message
 
 
-def _list_stacks(fleet: str, source: StateSource) -> StackListing:
-    clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", fleet))
-    return list_source_stacks(source, clients)
+def _build_precedence(event: FleetEvent, environment: FleetEnvironment) -> Precedence:
+    preceding = (event.model_copy(update={"fleet": fleet}) for fleet in event.preceding_fleets)
+    sources = [source for other in preceding for source in resolve_sources(other, environment)]
+    return Precedence(event.listed_stacks, sources, environment.own_reader_arn.split(":")[4])
+
+
+def _list_stacks(
+    precedence: Precedence, in_use: set[tuple[str, SourceKind]], source: StateSource
+) -> StackListing:
+    """List the stacks that this fleet scans. `in_use` has the roles and sources of its known stacks."""
+    if (source.role_arn, source.kind) in in_use:
+        # The stacks in a deleted state bucket may still exist.
+        source = replace(source, is_required=True)
+    clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", source.fleet))
+    listing, account = list_source_stacks(source, clients), str(source.role_arn).split(":")[4]
+    skips = partial(precedence.skips, bucket=source.state_bucket, prefix=source.state_prefix)
+    return replace(listing, refs=[ref for ref in listing.refs if not skips(StackId.from_ref(ref, account))])
 
 
 def _write_scan_events(bucket: ReportBucket, event: FleetEvent, changes: InventoryChanges) -> str:

@@ -36,6 +36,8 @@ class FleetEvent(BaseModel):
         execution_input: Its input, which shows whether a schedule started it.
         fleet: The fleet's configuration table.
         defaults: The `[defaults]` table. Only for a `fleet` that does not hold its effective values.
+        listed_stacks: The stacks that have their own scanner. See `Precedence`.
+        preceding_fleets: The tables of the fleets that take precedence over this one.
         connections: Integration settings that are passed to the scanner.
         watched_buckets: State buckets in the entire configuration, not only this fleet.
         watched_accounts: Account ids in the entire configuration.
@@ -49,6 +51,8 @@ class FleetEvent(BaseModel):
     execution_input: Any = None
     fleet: dict[str, Any]
     defaults: dict[str, Any] = {}
+    listed_stacks: list[str] = []
+    preceding_fleets: list[dict[str, Any]] = []
     undeclared: UndeclaredMode
     owner_tag: str | None = None
     connections: dict[str, Any] = {}

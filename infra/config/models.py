@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import takewhile
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import AfterValidator, BaseModel, ValidationInfo, model_validator
 
@@ -78,6 +79,21 @@ class DeploymentConfig(BaseModel):
     def tables(self) -> list[WatchedStack | ScheduledFleet]:
         """The stacks and the fleets."""
         return [*self.stacks, *self.fleets]
+
+    @property
+    def fleets_by_precedence(self) -> list[ScheduledFleet]:
+        """The fleets that name a source, then the others. The first that selects a stack scans it."""
+        return sorted(self.fleets, key=lambda fleet: fleet.source is None)
+
+    def build_precedence_settings(self, fleet: ScheduledFleet) -> dict[str, list[Any]]:
+        """Return the fields of the coordinator's event that tell it which stacks to skip."""
+        preceding = takewhile(lambda other: other.name != fleet.name, self.fleets_by_precedence)
+        return {
+            "listedStacks": [
+                "/".join(stack.identity) for stack in self.stacks if stack.source in fleet.kinds
+            ],
+            "precedingFleets": [other.discovery_settings for other in preceding],
+        }
 
     @property
     def has_member_accounts(self) -> bool:

@@ -136,6 +136,11 @@ class WatchedStack(StackTable):
         return self.ref.is_nested_in(ancestor.ref) and self.identity[0] == ancestor.identity[0]
 
     @property
+    def kinds(self) -> tuple[SourceKind, ...]:
+        """The stack's source, in the form of `ScheduledFleet.kinds`."""
+        return (self.source,)
+
+    @property
     def ref(self) -> StackRef:
         return StackRef(self.name, self.region, self.source)
 
@@ -156,7 +161,6 @@ class ScheduledFleet(StackTable, FleetDefinition):
 
     name: FleetName
     """Unique name, used in reports and in the name of the state machine."""
-    source: Source = SourceKind.CDKD
     max_concurrency: int = Field(default=20, ge=1, le=1000)
     """Number of stacks scanned concurrently in all accounts and regions together."""
     max_concurrency_per_region: int = Field(default=1, ge=1, le=1000)

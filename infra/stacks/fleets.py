@@ -113,6 +113,7 @@ class FleetInfrastructure(Construct):
         self._name = name
         self._shared = shared
         self._reports = self._shared.reports.bucket_arn
+        self._config = config
         self._fleets = config.fleets
         readers = sorted({role for fleet in config.fleets for role in fleet.role_arns})
         self._reader = iam.Role(
@@ -136,7 +137,7 @@ class FleetInfrastructure(Construct):
         if url := config.defaults.heartbeat_url:
             self._coordinator.function.add_environment("HEARTBEAT_URL", url)
         self._grant_reader_access(config)
-        if any(fleet.source == SourceKind.CLOUDFORMATION for fleet in config.fleets):
+        if any(SourceKind.CLOUDFORMATION in fleet.kinds for fleet in config.fleets):
             self._configure_cloudformation()
         self._suppress_nag_findings()
         self._watched = _list_watched_buckets_and_accounts(config)
@@ -234,6 +235,9 @@ class FleetInfrastructure(Construct):
         if local_fleets:
             default = f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
             buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
+            if default in buckets:
+                # Without the default bucket, discovery tries cdkd's deprecated name.
+                buckets.append(f"{default}-{cdk.Aws.REGION}")
             arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
             reads = create_default_read_policies(self)
             grant_account_read(self._reader, reads, local_fleets, *arns)
@@ -354,6 +358,7 @@ class FleetInfrastructure(Construct):
                 "connections": {name: value for name, value in connections.items() if value},
                 **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
                 **self._watched,
+                **self._config.build_precedence_settings(fleet),
             },
             fleet=fleet.name,
             max_concurrency=fleet.max_concurrency,
@@ -408,7 +413,7 @@ def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, li
     buckets = {
         table.state_bucket or f"cdkd-state-{accounts[role]}"
         for role, table in roles
-        if table.source == SourceKind.CDKD
+        if SourceKind.CDKD in table.kinds
     }
     return {
         "watchedBuckets": sorted(buckets),

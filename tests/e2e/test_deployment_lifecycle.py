@@ -81,7 +81,9 @@ def test_add_remove_redeploy_and_destroy() -> None:
         stacks.build()
         terminal.run(ROOT / ".tools" / "cdk", "bootstrap", f"aws://{ACCOUNT}/{REGION}")
 
-        output = terminal.deploy("Network", '[[fleets]]\nname = "books"\ninclude = ["Ledger"]\n')
+        output = terminal.deploy(
+            "Network", '[[fleets]]\nname = "books"\nsource = "cdkd"\ninclude = ["Ledger"]\n'
+        )
         assert output.endswith("driftwarden scan\n")
         assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
         assert len(output.splitlines()) < 150

@@ -46,6 +46,7 @@ revert_role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reverter"
 
 [[fleets]]
 name = "everything"
+source = "cdkd"
 role_arns = ["arn:aws:iam::{MEMBER}:role/driftwarden-reader"]
 """
 

@@ -156,6 +156,52 @@ def test_fleet_alerts_once_and_closes_the_findings_of_a_deleted_stack(
     assert shop.harness.report(f"latest/{ACCOUNT}/us-east-1/cfn.Shop.json")["destroyed"]
 
 
+def discover_stacks(fleet: FleetHarness) -> list[str]:
+    """Return the source and name of each stack in the inventory after a discovery."""
+    fleet.run_step("discover")
+    members = fleet.harness.report("fleets/shops/inventory.json")["members"]
+    return sorted(f"{member['source']} {member['stack']}" for member in members)
+
+
+def test_fleet_without_a_source_covers_both_and_needs_no_state_bucket(
+    shop: Shop, fleet: FleetHarness
+) -> None:
+    del fleet.table["source"]
+    assert (discover_stacks(fleet), shop.receive_kinds()) == (["cloudformation Shop"], [])
+    state = {"Bucket": f"cdkd-state-{ACCOUNT}", "Key": build_state_key("Shop")}
+    shop.harness.s3.create_bucket(Bucket=state["Bucket"])
+    shop.harness.s3.put_object(**state, Body='{"version":8,"resources":{}}')
+    assert discover_stacks(fleet) == ["cdkd Shop", "cloudformation Shop"]
+    shop.harness.s3.delete_object(**state)
+    shop.harness.s3.delete_bucket(Bucket=state["Bucket"])
+    assert discover_stacks(fleet) == ["cdkd Shop", "cloudformation Shop"]
+    (alert,) = shop.harness.alerts()
+    assert "There is no state bucket" in alert["Message"]
+
+
+@pytest.mark.parametrize(
+    ("others", "expected"),
+    [
+        ({"listedStacks": ["/us-east-1/cfn.Shop"]}, []),
+        ({"listedStacks": [f"{ACCOUNT}/us-east-1/cfn.Shop~Data"]}, ["Shop"]),
+        (
+            {"listedStacks": ["/us-east-1/Shop", "/us-east-2/cfn.Shop", "111122223333/us-east-1/cfn.Shop"]},
+            ["Shop", "Shop~Data"],
+        ),
+        ({"precedingFleets": [{"name": "first", "include": ["Shop"]}]}, []),
+        ({"precedingFleets": [{"name": "first", "exclude": ["*~Data"]}]}, ["Shop~Data"]),
+    ],
+)
+def test_fleet_leaves_stacks_to_their_other_scanner_without_an_alert(
+    shop: Shop, fleet: FleetHarness, others: dict[str, Any], expected: list[str]
+) -> None:
+    shop.nest()
+    assert len(discover_stacks(fleet)) == 2
+    fleet.event_overrides = others
+    assert discover_stacks(fleet) == [f"cloudformation {name}" for name in expected]
+    assert shop.receive_kinds() == []
+
+
 @pytest.mark.parametrize(("operation", "found"), [("ListStacks", 0), ("ListStackResources", 1)])
 def test_denied_listing_removes_no_stack_from_the_fleet(
     shop: Shop, fleet: FleetHarness, operation: str, found: int

@@ -39,6 +39,7 @@ class FleetHarness:
         self.started = datetime(2025, 1, 1, tzinfo=UTC)
         self.table: dict[str, Any] = {
             "name": "shops",
+            "source": "cdkd",
             "role_arns": [build_role_arn(account) for account in ACCOUNTS],
         }
         for account in ACCOUNTS:
@@ -451,3 +452,12 @@ def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: 
 def test_invalid_event_is_rejected(fleet: FleetHarness) -> None:
     with pytest.raises(UsageError, match="state machine"):
         fleet.invoke({"step": "destroy"})
+
+
+@pytest.mark.parametrize(("bucket", "found"), [(f"cdkd-state-{ACCOUNTS[0]}", 0), ("other-states", 1)])
+def test_preceding_fleet_takes_only_the_stacks_of_its_own_state_bucket(
+    fleet: FleetHarness, bucket: str, found: int
+) -> None:
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.event_overrides = {"precedingFleets": [fleet.table | {"state_bucket": bucket}]}
+    assert fleet.run_step("discover")["found"] == found

@@ -181,7 +181,7 @@ def test_missing_subscriber_is_a_warning(write_config: ConfigWriter) -> None:
 def test_member_accounts_do_not_inherit_the_hub_bucket(write_config: ConfigWriter) -> None:
     fleet = '[[fleets]]\nrole_arns = ["arn:aws:iam::444455556666:role/reader"]\n'
     path = write_config('[defaults]\nstate_bucket = "hub"\n' + fleet + SHOP + SHOP + READER)
-    assert [source.state_bucket for source in read_sources(path)] == [None, "hub", None]
+    assert [source.state_bucket for source in read_sources(path)] == [None, None, "hub", None]
 
 
 @pytest.mark.parametrize(
@@ -192,3 +192,55 @@ def test_own_stacks_can_be_watched_but_not_reverted(write_config: Callable[[str]
     assert load_config(write_config(table)).stacks[0].source == "cloudformation"
     with pytest.raises(ConfigurationError, match="never reverts itself"):
         load_config(write_config(f"{table}revert = true"))
+
+
+FLEET = '[[fleets]]\nname = "all"\n'
+KEY = "arn:aws:kms:eu-central-1:111122223333:key/state"
+
+
+@pytest.mark.parametrize(
+    ("defaults", "table", "expected"),
+    [
+        ("", FLEET, {"attribution": True, "revert": False, "source": None}),
+        ('source = "cloudformation"\nrevert = true', SHOP, {"source": "cloudformation", "revert": True}),
+        ('chat = true\ntimezone = "CET"', FLEET + 'timezone = "UTC"', {"chat": True, "timezone": "UTC"}),
+        ("chat = true", FLEET + "digest = true", {"chat": False}),
+        (
+            'source = "cloudformation"\nrevert = true',
+            SHOP.replace("Shop", "Driftwarden"),
+            {"revert": False},
+        ),
+        (
+            f'state_bucket = "states"\nstate_kms_key_arn = "{KEY}"\nasset_buckets = ["code"]',
+            SHOP + READER + FLEET,
+            {"state_bucket": None, "state_kms_key_arn": None, "asset_buckets": []},
+        ),
+        (
+            "revert = true",
+            SHOP + 'extra_write_actions = ["iam:PassRole"]',
+            {"extra_write_actions": ["iam:PassRole"]},
+        ),
+        (
+            'extra_write_actions = ["iam:PassRole"]\npass_roles_to = ["lambda.amazonaws.com"]',
+            SHOP,
+            {"extra_write_actions": [], "pass_roles_to": []},
+        ),
+    ],
+)
+def test_table_inherits_the_defaults_that_apply_to_it(
+    write_config: ConfigWriter, defaults: str, table: str, expected: dict[str, object]
+) -> None:
+    loaded = load_config(write_config(f"[defaults]\n{defaults}\n{table}")).tables[0]
+    assert loaded.model_dump(include={*expected}) == expected
+
+
+def test_listed_stacks_and_fleets_with_a_source_take_precedence(write_config: ConfigWriter) -> None:
+    templates = '[[fleets]]\nname = "templates"\nsource = "cloudformation"\n'
+    config = load_config(write_config(SHOP + FLEET + templates))
+    assert [config.build_precedence_settings(fleet) for fleet in config.fleets] == [
+        {
+            "listedStacks": ["/eu-central-1/Shop"],
+            "precedingFleets": [{"name": "templates", "source": "cloudformation"}],
+        },
+        {"listedStacks": [], "precedingFleets": []},
+    ]

@@ -11,7 +11,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
-from driftwarden.core.errors import StateError
+from driftwarden.core.errors import StateBucketNotFound, StateError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.sources import StateSource
 from driftwarden.reports.storage.s3 import AWS_ERRORS
@@ -32,6 +32,8 @@ class StackListing:
 def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
     """List a state bucket, or CloudFormation in each selected region. Stack names are not filtered.
 
+    A missing default bucket has no stacks, unless the source is required.
+
     Raises:
         DriftwardenError: The account, the state bucket or the list of regions is inaccessible.
     """
@@ -39,7 +41,12 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
         store = open_source(
             source.kind, clients, state_bucket=source.state_bucket, state_prefix=source.state_prefix
         )
-        return StackListing(store.list_stacks())
+        try:
+            return StackListing(store.list_stacks())
+        except StateBucketNotFound:
+            if source.is_required or source.state_bucket:
+                raise
+            return StackListing(())
     with ThreadPoolExecutor(_MAX_CONCURRENT_REGIONS) as pool:
         listings = list(pool.map(partial(_list_region, clients), _select_regions(source, clients)))
     return StackListing(

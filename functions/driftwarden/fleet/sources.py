@@ -32,7 +32,7 @@ class SourceSettings(BaseModel):
     model_config = TABLE_CONFIG
 
     source: Source | None = None
-    """The tool that deploys the stacks. If unset, cdkd."""
+    """The tool that deploys the stacks. If unset, a listed stack is a cdkd stack, and a fleet covers both."""
     state_bucket: BucketName | None = None
     """cdkd state bucket. If unset, `cdkd-state-{account}`. Tables with a role do not inherit it."""
     state_prefix: Prefix = "cdkd"
@@ -78,6 +78,11 @@ class FleetDefinition(SourceSettings):
     def is_remote(self) -> bool:
         return bool(self.role_arns)
 
+    @property
+    def kinds(self) -> tuple[SourceKind, ...]:
+        """The sources that the fleet covers."""
+        return (self.source,) if self.source else tuple(SourceKind)
+
 
 class _Defaults(SourceSettings):
     model_config = ConfigDict(extra="ignore")
@@ -118,12 +123,14 @@ class StateSource:
     """A state bucket or an account's CloudFormation, the credentials to read it, and a filter on its stacks.
 
     Attributes:
+        is_required: False if the fleet names no source, so that its accounts need not use this one.
         include: `(name, region)` glob pairs.
         exclude: Name globs.
         owners: `(name glob, owner)` pairs. The first match wins.
     """
 
     kind: SourceKind = SourceKind.CDKD
+    is_required: bool = True
     fleet: str = ""
     profile: str | None = None
     role_arn: str | None = None
@@ -161,10 +168,10 @@ class StateSource:
 
 def find_unmatched_patterns(listings: Iterable[tuple[StateSource, Sequence[StackRef]]]) -> list[str]:
     """Return the include patterns, other than `*`, that match no stack in any source that uses them."""
-    hits: dict[tuple[SourceKind, str, str], bool] = {}
+    hits: dict[tuple[SourceKind | None, str, str], bool] = {}
     for source, refs in listings:
         for pair in source.include:
-            key = (source.kind, *pair)
+            key = (source.kind if source.is_required else None, *pair)
             hits[key] = hits.get(key, False) or any(_matches(ref, pair) for ref in refs)
     return [name for (_, name, _), hit in hits.items() if not hit and name != "*"]
 
@@ -187,7 +194,7 @@ def read_sources(path: Path) -> list[StateSource]:
 
 
 def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[StateSource]:
-    """Return one state source per role of a fleet.
+    """Return one state source per role and source of a fleet.
 
     Args:
         fleet: One `[[fleets]]` table, with its TOML keys.
@@ -203,9 +210,10 @@ def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
     for table in file.fleets:
         fleet = table.inherit(file.defaults, SourceSettings.model_fields)
         role_arns: list[str | None] = [*fleet.role_arns] or [None]
-        for role_arn in role_arns:
+        for role_arn, kind in product(role_arns, fleet.kinds):
             yield StateSource(
-                kind=fleet.source or SourceKind.CDKD,
+                kind=kind,
+                is_required=fleet.source is not None,
                 fleet=fleet.name,
                 profile=fleet.profile,
                 role_arn=role_arn,

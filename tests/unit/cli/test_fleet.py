@@ -21,20 +21,21 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.stack import scan_stacks
 from driftwarden.secrets import Redactor
 from driftwarden.state.store import StateStore
+from tests.support.cloudformation import FakeCloudFormation
 from tests.unit.cli.conftest import ACCOUNT, REGION, CliRunner, build_queue_state, create_queue, put_state
 
 OTHER = "111122223333"
 ROLE = f"arn:aws:iam::{OTHER}:role/driftwarden-reader"
 EXAMPLES = Path(__file__).parents[3] / "infra"
 
-FleetFile = Callable[[str], str]
+FleetFile = Callable[..., str]
 
 
 @pytest.fixture
 def fleet_file(tmp_path: Path) -> FleetFile:
-    def write(text: str) -> str:
+    def write(text: str, defaults: str = '[defaults]\nsource = "cdkd"\n') -> str:
         path = tmp_path / "fleets.toml"
-        path.write_text(text)
+        path.write_text(f"{text}\n{defaults}")
         return str(path)
 
     return write
@@ -167,6 +168,16 @@ def test_unreadable_bucket_fails_clean_run(run: CliRunner, two_accounts: None, f
     assert run("drift", "--all", "--fleet", fleet_file(local_fleet + missing_fleet)).status == 1
 
 
+def test_fleet_without_a_source_lists_both(
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    queue = boto3.client("sqs").create_queue(QueueName="ledger")["QueueUrl"]
+    FakeCloudFormation(monkeypatch).deploy("Ledger", {"Queue": ("AWS::SQS::Queue", queue, {})})
+    table = f'[[fleets]]\nregions = ["{REGION}"]\ninclude = ["Billing", "Ledger"]\nrevert = true\n'
+    result = run("drift", "--all", "--fleet", fleet_file(table, defaults=""), "--json")
+    assert ([report["stack"] for report in result.reports], result.status) == (["Billing", "Ledger"], 0)
+
+
 def test_unknown_stack_gets_suggestion(run: CliRunner, two_accounts: None, fleet_file: FleetFile) -> None:
     result = run("drift", "--all", "--fleet", fleet_file('[[fleets]]\ninclude = ["Shop", "Biling"]\n'))
     assert result.status == 1
@@ -213,7 +224,7 @@ def test_the_examples_are_valid() -> None:
     shops = [
         source for source in read_sources(EXAMPLES / "examples" / "fleets.toml") if source.fleet == "shops"
     ]
-    assert len(shops) == 2
+    assert len(shops) == 4  # two accounts, two sources
     assert shops[0].get_owner("Billing") == "team-payments"
     assert shops[0].includes(StackRef("Shop-web", "eu-west-1"))
     assert not shops[0].includes(StackRef("Shop-web", "us-east-1"))
