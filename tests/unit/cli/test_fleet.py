@@ -146,7 +146,7 @@ def test_deployment_config_works_as_fleet_file(
     region = "{REGION}"
     role_arn = "{ROLE}"
     """
-    result = run("drift", "--all", "--fleet", fleet_file(watched), "--json")
+    result = run("drift", "--all", "--fleet", fleet_file(watched, defaults=""), "--json")
     assert _summarize(result.reports) == [(ACCOUNT, "Shop", 0), (OTHER, "Shop-preview", 1)]
 
 
