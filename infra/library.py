@@ -36,8 +36,8 @@ class DriftScanner(Construct):
 
     Args:
         stacks: Equivalent to `[[stacks]]` in the configuration file. May be empty if only fleets are scanned.
-        settings: Equivalent to `[defaults]`. `deployment` and `scanner_stacks` are ignored, because resources
-            are named after the enclosing stack.
+        settings: Equivalent to `[defaults]`. `deployment` is ignored, because resources are named
+            after the enclosing stack.
 
     Raises:
         pydantic.ValidationError: The settings are invalid, for example a stack is listed twice.

@@ -8,7 +8,6 @@ from pydantic import Field, model_validator
 
 from driftwarden.core.settings import OwnerName
 from infra.config.common import CommonSettings
-from infra.config.cron import MAX_WINDOW_MINUTES
 from infra.config.fields import (
     CallerPattern,
     DeploymentName,
@@ -30,8 +29,6 @@ class DeploymentDefaults(CommonSettings):
 
     deployment: DeploymentName = "Driftwarden"
     """Prefix of the CloudFormation stack names. Must be unique per account."""
-    scanner_stacks: int = Field(default=10, ge=1, le=500)
-    """Number of CloudFormation stacks that hold the scanners. Changing it redistributes them."""
     alert_subscriptions: list[Subscriber] = []
     """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
@@ -48,16 +45,10 @@ class DeploymentDefaults(CommonSettings):
     """S3 Object Lock mode of the reports bucket, applied for the retention period."""
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
     """Retention of the CloudWatch log groups."""
-    flexible_window_minutes: int | None = Field(default=None, ge=0, le=MAX_WINDOW_MINUTES)
-    """Longest delay of a scheduled scan. If unset, scans are spread over their interval to save API quota."""
     metrics: Literal["stack", "deployment", "none"] = "none"
     """Publish nine custom CloudWatch metrics (2.70 USD a month) per stack, or per account and region."""
     alarms: Literal["stack", "deployment"] = "stack"
     """Create two alarms per stack, or one set for the deployment."""
-    reserved_concurrency: int | None = Field(default=None, ge=1)
-    """Reserved Lambda concurrency per scanner. None is reserved by default."""
-    batch_window_seconds: int = Field(default=60, ge=1, le=300)
-    """Batching window for change events, for stacks with `watch_events`."""
     deployers: list[CallerPattern] = []
     """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
     tags: dict[TagKey, TagValue] = {}

@@ -3,25 +3,38 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterable
+from typing import Final
 
 from infra.config.models import DeploymentConfig, WatchedStack
+
+INITIAL_SCANNER_STACKS: Final = 10
+"""Changing it moves the scanners of existing deployments, which replaces their roles and log groups."""
+MAX_SCANNERS_PER_STACK: Final = 50
+"""A scanner has about 8 resources and 13 KB. CloudFormation allows 500 resources and 1 MB per template."""
 
 
 def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedStack]]:
     """Group watched stacks by the number of the CloudFormation stack that holds their scanner.
 
-    The number is a hash of account, region and name, so scanners move only when `scanner_stacks` changes.
+    The number is a hash of account, region and name, so adding or removing a stack moves no other scanner.
+    The exception is a group that outgrows `MAX_SCANNERS_PER_STACK`: half of it moves to a new number.
 
     Returns:
-        The watched stacks by number, from 1 to `scanner_stacks`. Numbers without a stack are omitted.
+        The watched stacks by number, from 1. Numbers without a stack are omitted.
     """
-    assignments: dict[int, list[WatchedStack]] = {}
-    for watched in config.stacks:
+    return dict(sorted(_split(config.stacks, INITIAL_SCANNER_STACKS).items()))
+
+
+def _split(stacks: Iterable[WatchedStack], modulus: int) -> dict[int, list[WatchedStack]]:
+    groups: dict[int, list[WatchedStack]] = {}
+    for watched in stacks:
         digest = hashlib.sha256("\n".join(watched.identity).encode()).digest()
-        assignments.setdefault(int.from_bytes(digest[:8]) % config.defaults.scanner_stacks + 1, []).append(
-            watched
-        )
-    return dict(sorted(assignments.items()))
+        groups.setdefault(int.from_bytes(digest[:8]) % modulus + 1, []).append(watched)
+    for number in list(groups):
+        if len(groups[number]) > MAX_SCANNERS_PER_STACK:
+            groups.update(_split(groups.pop(number), 2 * modulus))
+    return groups
 
 
 def get_scanner_stack_name(config: DeploymentConfig, number: int) -> str:

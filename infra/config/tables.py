@@ -94,8 +94,6 @@ class WatchedStack(StackTable):
     """Role to assume to read state and resources in another account."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
     """Restrict the scanner's role to reading these types."""
-    batch_reads: bool = True
-    """Allow batch reads, such as listing all IAM roles of the account."""
     revert_role_arn: RoleArn | None = None
     """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
     state_file: str | None = None
@@ -125,7 +123,7 @@ class WatchedStack(StackTable):
         self._reject_unless(self.revert, ["revert_role_arn"], "without revert = true")
         super()._validate()
         self._reject_unless(self.is_remote, ["revert_role_arn"], "without role_arn")
-        self._reject_unless(not self.is_remote, ["resource_types", "state_file", "batch_reads"], _WITH_ROLE)
+        self._reject_unless(not self.is_remote, ["resource_types", "state_file"], _WITH_ROLE)
 
     @property
     def reader_role_arns(self) -> list[str]:
@@ -162,11 +160,7 @@ class ScheduledFleet(StackTable, FleetDefinition):
     name: FleetName
     """Unique name, used in reports and in the name of the state machine."""
     max_concurrency: int = Field(default=20, ge=1, le=1000)
-    """Number of stacks scanned concurrently in all accounts and regions together."""
-    max_concurrency_per_region: int = Field(default=1, ge=1, le=1000)
-    """Number of stacks scanned concurrently in one region of one account. Each may use half of a quota."""
-    tolerated_failure_percentage: int = Field(default=25, ge=0, le=100)
-    """If more of the fleet's scans fail in one account and region, the run stops until it is redriven."""
+    """Number of stacks scanned concurrently. Each account and region is scanned one stack at a time."""
     digest: bool = False
     """Send one alert per run and owner instead of one per stack."""
 

@@ -12,7 +12,7 @@ from driftwarden.core.model import SourceKind
 from infra.config.models import DeploymentDefaults, WatchedStack
 from infra.iam.cloudformation import get_state_unconfirmed_arn
 from infra.iam.principals import allow_key_use
-from infra.iam.reads import allow_update_reads, build_read_denies
+from infra.iam.reads import allow_update_reads, deny_parameter_decryption
 from infra.iam.scanner import build_scanner_statements, get_state_bucket_name
 from infra.iam.self_protection import deny_bucket_changes
 from infra.iam.statements import compact_statements
@@ -68,7 +68,7 @@ def build_stack_read_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.
     yield from compact_statements(statements, "Read")
     if local:
         yield allow_update_reads(local)
-    yield from build_read_denies(local)
+    yield deny_parameter_decryption(local)
 
 
 def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:

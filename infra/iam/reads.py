@@ -124,7 +124,7 @@ def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.Policy
     """Yield the stack's read statements, except for those in the default read policies."""
     types = get_resource_types(watched)
     if not uses_default_read_policy(watched):
-        actions = _list_required_actions(types) | {*list_batch_actions(types if watched.batch_reads else ())}
+        actions = _list_required_actions(types) | {*list_batch_actions(types)}
         if watched.state_file is not None:
             actions -= {GET_PARAMETER, GET_PARAMETERS}
             yield from _allow_own_parameters(watched)
@@ -188,17 +188,6 @@ def deny_parameter_decryption(grants: Sequence[ReadGrants]) -> iam.PolicyStateme
         resources=["*"],
         conditions=conditions,
     )
-
-
-def build_read_denies(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
-    """Yield the deny statements of a role that reads these stacks."""
-    yield deny_parameter_decryption(stacks)
-    if any(map(uses_default_read_policy, stacks)) and not any(watched.batch_reads for watched in stacks):
-        extra = {action for watched in stacks for action in watched.extra_read_actions}
-        optional = list_default_actions() - _list_required_actions(list_known_types()) - extra
-        yield iam.PolicyStatement(
-            sid="DenyBatchReads", effect=iam.Effect.DENY, actions=sorted(optional), resources=["*"]
-        )
 
 
 @cache

@@ -45,7 +45,7 @@ def get_stack_id(watched: WatchedStack) -> StackId:
 def build_scanner_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to read a stack's state, secrets and live resources.
 
-    The role also needs `create_shared_read_policies` and `build_read_denies`.
+    The role also needs `create_shared_read_policies` and `deny_parameter_decryption`.
 
     Args:
         watched: The stack. If it has a `role_arn`, only `sts:AssumeRole` is granted.

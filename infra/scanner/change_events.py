@@ -162,7 +162,7 @@ class ChangeEventPipeline(Construct):
             target=self.watcher.function,
             event_source_arn=self.queue.queue_arn,
             batch_size=_BATCH_SIZE,
-            max_batching_window=cdk.Duration.seconds(self._shared.defaults.batch_window_seconds),
+            max_batching_window=cdk.Duration.seconds(60),
             max_concurrency=2,
         )
 

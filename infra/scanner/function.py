@@ -31,7 +31,7 @@ from infra.iam.nag import (
     suppress_wildcard_arns,
 )
 from infra.iam.principals import create_service_principal
-from infra.iam.reads import READ_JUSTIFICATIONS, build_read_denies
+from infra.iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
     NESTED_STACK_JUSTIFICATION,
@@ -108,7 +108,6 @@ class ScannerFunction(Construct):
             logging_format=lambda_.LoggingFormat.JSON,
             environment=self._build_environment(shared),
             environment_encryption=shared.key,
-            reserved_concurrent_executions=shared.defaults.reserved_concurrency,
         )
         if watched.source == SourceKind.CLOUDFORMATION:
             self._configure_cloudformation(shared)
@@ -159,7 +158,7 @@ class ScannerFunction(Construct):
             | {
                 "DEPLOYMENT": shared.defaults.deployment,
                 "SCAN_TARGET": self.watched.name,
-                "SCAN_INTERVAL_MINUTES": str(compute_scan_interval(self.watched, defaults)),
+                "SCAN_INTERVAL_MINUTES": str(compute_scan_interval(self.watched)),
                 "SOURCE": self.watched.source.value,
                 "HAS_GATE": json.dumps(self.watched.revert),
                 "REPORTS_BUCKET": shared.reports.bucket_name,
@@ -202,7 +201,7 @@ class ScannerFunction(Construct):
             policy.attach_to_role(role)
         for statement in (
             *build_scanner_statements(self.watched),
-            *build_read_denies([self.watched]),
+            deny_parameter_decryption([self.watched]),
         ):
             role.add_to_policy(statement)
         for statement in build_output_statements(self.watched, _build_output_arns(shared)):

@@ -39,7 +39,6 @@ class ScannerAlarms(Construct):
         construct_id: str,
         *,
         scanner: ScannerFunction,
-        defaults: DeploymentDefaults,
         topic: sns.ITopic,
     ) -> None:
         super().__init__(scope, construct_id)
@@ -51,7 +50,7 @@ class ScannerAlarms(Construct):
             description=f"A scan of {location} failed. The stack was not checked; see the scanner's log.",
             topic=topic,
         )
-        evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched, defaults))
+        evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched))
         if evaluation:
             create_missed_scan_alarm(
                 self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", topic
@@ -102,7 +101,7 @@ class DeploymentMonitoring(Construct):
         intervals: dict[tuple[str, str], int] = {}
         for watched in stacks:
             location = get_stack_id(watched).account, watched.region
-            interval = compute_scan_interval(watched, defaults)
+            interval = compute_scan_interval(watched)
             intervals[location] = min(interval, intervals.get(location, interval))
         for (account, region), interval in intervals.items():
             evaluation = compute_evaluation_periods(interval)

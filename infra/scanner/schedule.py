@@ -26,7 +26,7 @@ _STACK_WINDOW_PERCENTAGE: Final = 90
 _FLEET_WINDOW_PERCENTAGE: Final = 25
 """A fleet's run spreads its own scans, so it needs most of the interval to finish."""
 _CRON_WINDOW_MINUTES: Final = 60
-"""A cron expression names a time, so by default its scans stay close to that time."""
+"""A cron expression names a time, so its scans stay close to that time."""
 
 
 class SchedulerRole(Construct):
@@ -73,7 +73,7 @@ class ScanSchedule(Construct):
         target = StackScanTarget(
             name=watched.name,
             arn=scanner.function_arn,
-            interval_minutes=compute_scan_interval(watched, defaults),
+            interval_minutes=compute_scan_interval(watched),
             uses_event_history=watched.attribution or (watched.revert and defaults.four_eyes),
             account=get_stack_id(watched).account,
             region=watched.region,
@@ -133,16 +133,14 @@ def create_schedule(
         event: The target's input, to which `scheduledTime` is added.
         role: Execution role. The caller must allow it to invoke the target.
     """
-    defaults = shared.defaults
-    schedule_expression = settings.schedule
-    window = compute_window_minutes(settings, defaults)
+    window = compute_window_minutes(settings)
     logical_id = allocate_logical_id(scope, construct_id)
     schedule = scheduler.Schedule(
         scope,
         construct_id,
         description=description,
         schedule=scheduler.ScheduleExpression.expression(
-            schedule_expression, cdk.TimeZone.of(settings.timezone)
+            settings.schedule, cdk.TimeZone.of(settings.timezone)
         ),
         time_window=scheduler.TimeWindow.flexible(cdk.Duration.minutes(window)) if window else None,
         target=create_target(
@@ -172,20 +170,18 @@ def build_scan_event(watched: WatchedStack, defaults: DeploymentDefaults) -> dic
     }
 
 
-def compute_window_minutes(settings: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> int:
+def compute_window_minutes(settings: WatchedStack | ScheduledFleet) -> int:
     """Return the flexible time window in minutes. Scans that are spread out compete less for API quotas."""
     schedule = settings.schedule
     percentage = _STACK_WINDOW_PERCENTAGE if isinstance(settings, WatchedStack) else _FLEET_WINDOW_PERCENTAGE
-    limit = defaults.flexible_window_minutes
-    if limit is None:
-        limit = _CRON_WINDOW_MINUTES if schedule.startswith("cron") else MAX_WINDOW_MINUTES
+    limit = _CRON_WINDOW_MINUTES if schedule.startswith("cron") else MAX_WINDOW_MINUTES
     return min(limit, min(compute_intervals(schedule)) * percentage // 100)
 
 
-def compute_scan_interval(settings: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> int:
+def compute_scan_interval(settings: WatchedStack | ScheduledFleet) -> int:
     """Return the maximum minutes between two scans, including the flexible time window."""
     schedule = settings.schedule
-    return compute_max_interval(schedule) + compute_window_minutes(settings, defaults)
+    return compute_max_interval(schedule) + compute_window_minutes(settings)
 
 
 def publish_scan_target(scope: Construct, target: ScanTarget) -> None:

@@ -18,13 +18,14 @@ from infra.shared.asl import (
 
 S3_GET_OBJECT: Final = "arn:{partition}:states:::s3:getObject"
 S3_PUT_OBJECT: Final = "arn:{partition}:states:::s3:putObject"
+_TOLERATED_FAILURE_PERCENTAGE: Final = 25
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FleetMachineProps:
     """Parameters of a fleet's state machine.
 
-    The run stops when more than `tolerated_failure_percentage` of all scans fail in one account and region.
+    The run stops when more than `_TOLERATED_FAILURE_PERCENTAGE` of all scans fail in one account and region.
     A redrive then continues with the failed and pending scans.
     """
 
@@ -34,8 +35,6 @@ class FleetMachineProps:
     coordinator_input: dict[str, Any]
     fleet: str
     max_concurrency: int
-    max_concurrency_per_region: int
-    tolerated_failure_percentage: int
 
 
 def build_fleet_definition(props: FleetMachineProps) -> dict[str, Any]:
@@ -61,7 +60,7 @@ def _build_coordinator_task(props: FleetMachineProps, step: str, result_keys: tu
     payload = {
         **props.coordinator_input,
         "step": step,
-        "toleratedFailurePercentage": props.tolerated_failure_percentage,
+        "toleratedFailurePercentage": _TOLERATED_FAILURE_PERCENTAGE,
         "run.$": "$$.Execution.Name",
         "started.$": "$$.Execution.StartTime",
         "executionInput.$": "$$.Execution.Input",
@@ -77,13 +76,13 @@ def _build_region_map(props: FleetMachineProps) -> State:
 
     API quotas apply per account and region, and a map has only one concurrency limit.
     """
-    per_region = min(props.max_concurrency_per_region, props.max_concurrency)
     stack_map = {
         **_build_s3_map(props, "$.bucket", "$.key", "$.results", "ScanStack", _build_scan_task(props)),
         "Label": "Region",
-        "MaxConcurrency": per_region,
+        # Each scan uses up to half of a quota.
+        "MaxConcurrency": 1,
         # The map fails when it exceeds either threshold, and the count is meant to decide.
-        "ToleratedFailurePercentage": 100 if props.tolerated_failure_percentage else 0,
+        "ToleratedFailurePercentage": 100,
         "ToleratedFailureCountPath": "$.toleratedFailures",
         "End": True,
     }
@@ -93,7 +92,7 @@ def _build_region_map(props: FleetMachineProps) -> State:
             props, "$.discovered.bucket", "$.discovered.regions", results, "ScanRegion", stack_map
         ),
         "Label": "Scan",
-        "MaxConcurrency": props.max_concurrency // per_region,
+        "MaxConcurrency": props.max_concurrency,
     }
 
 

@@ -126,7 +126,7 @@ class FleetInfrastructure(Construct):
         self._scanner = self._create_function(
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
-        interval = max((compute_scan_interval(fleet, config.defaults) for fleet in config.fleets), default=0)
+        interval = max((compute_scan_interval(fleet) for fleet in config.fleets), default=0)
         self._scanner.function.add_environment("SCAN_INTERVAL_MINUTES", str(interval))
         self._coordinator = self._create_function(
             "Coordinator",
@@ -362,8 +362,6 @@ class FleetInfrastructure(Construct):
             },
             fleet=fleet.name,
             max_concurrency=fleet.max_concurrency,
-            max_concurrency_per_region=fleet.max_concurrency_per_region,
-            tolerated_failure_percentage=fleet.tolerated_failure_percentage,
         )
 
     def _create_schedule(self, fleet: ScheduledFleet, machine: sfn.StateMachine) -> None:
@@ -383,7 +381,7 @@ class FleetInfrastructure(Construct):
         target = FleetScanTarget(
             name=fleet.name,
             arn=machine.state_machine_arn,
-            interval_minutes=compute_scan_interval(fleet, self._shared.defaults),
+            interval_minutes=compute_scan_interval(fleet),
             uses_event_history=fleet.attribution,
             digest=fleet.digest,
         )

@@ -28,7 +28,7 @@ _PSEUDO_PARAMETER_LENGTHS: Final = {
 DEFAULT_TOKEN_LENGTH: Final = 100
 """Assumed length of an ARN or name that is resolved at deployment."""
 
-_MORE_STACKS_HINT: Final = "raise scanner_stacks in [defaults], which moves scanners once"
+_FEWER_LISTED_HINT: Final = "watch some of the listed stacks with a fleet"
 _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a separate deployment"
 _FEWER_GRANTS_HINT: Final = (
     f"list fewer extra_read_actions, extra_write_actions, pass_roles or secrets, or {_FEWER_REVERTS_HINT}"
@@ -62,7 +62,7 @@ def check_quotas(assembly: Path) -> None:
 
 def _find_violations(path: Path, template: dict[str, Any]) -> Iterator[str]:
     prefix = f"{path.name.removesuffix('.template.json')}: "
-    hint = _MORE_STACKS_HINT if "-scanners-" in prefix else _FEWER_REVERTS_HINT
+    hint = _FEWER_LISTED_HINT if "-scanners-" in prefix else _FEWER_REVERTS_HINT
     for quota, usage, limit in (
         (
             "resources per template (CloudFormation)",

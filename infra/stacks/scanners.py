@@ -55,7 +55,7 @@ class ScannerGroup:
         )
         if defaults.alarms == "stack":
             topic = self._shared.alarms
-            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, defaults=defaults, topic=topic)
+            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, topic=topic)
         return scanner
 
 

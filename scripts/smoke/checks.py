@@ -28,7 +28,6 @@ _PROPAGATION_SECONDS: Final = 60
 _CONFIGURATION: Final = """
 [defaults]
 deployment = "{names.deployment}"
-scanner_stacks = 1
 alert_subscriptions = ["{inbox}"]
 approval_timeout = "30m"
 # One person runs this test, and both requests and approves.

@@ -71,7 +71,8 @@ def smoke(target: str, run_id: str | None, yes: bool) -> None:
             require_bootstrap(clients)
     except DriftwardenError as error:
         raise click.ClickException(str(error)) from error
-    click.echo(f"This deletes {', '.join(names.stacks)}." if run_id else _INTRODUCTION.format(names=names))
+    deletion = f"This deletes the deployment {names.deployment} and the stack {names.sample}."
+    click.echo(deletion if run_id else _INTRODUCTION.format(names=names))
     if not yes:
         click.confirm(f"Continue in account {clients.account_id}?", abort=True)
     cleanup = Cleanup(clients, names, progress)

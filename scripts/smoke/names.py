@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.core.errors import UsageError
+from infra.config.layout import INITIAL_SCANNER_STACKS
 
 DEPLOYMENT_PREFIX: Final = "dwsmoke-"
 
@@ -31,8 +32,9 @@ class RunNames:
         return f"{DEPLOYMENT_PREFIX}{self.run_id}"
 
     @property
-    def scanners(self) -> str:
-        return f"{self.deployment}-scanners-1"
+    def scanners(self) -> list[str]:
+        """The possible names of the one scanner stack, whose number depends on the region."""
+        return [f"{self.deployment}-scanners-{number}" for number in range(1, INITIAL_SCANNER_STACKS + 1)]
 
     @property
     def sample(self) -> str:
@@ -46,7 +48,7 @@ class RunNames:
     @property
     def stacks(self) -> tuple[str, ...]:
         """All stacks, in an order in which they can be deleted."""
-        return self.scanners, self.deployment, self.sample
+        return *self.scanners, self.deployment, self.sample
 
     @property
     def cleanup_command(self) -> str:

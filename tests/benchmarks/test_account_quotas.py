@@ -76,7 +76,7 @@ def report_worst(name: str, runs: list[Usage], capsys: pytest.CaptureFixture[str
 def test_listed_stacks_leave_half_of_each_quota(
     benchmark: Any, requests: dict[str, Requests], mix: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    window = compute_window_minutes(WatchedStack(name="Shop", region=REGION), DEFAULTS)
+    window = compute_window_minutes(WatchedStack(name="Shop", region=REGION))
     models = [AccountModel(requests[mix], share=BACKGROUND_SHARE, seed=seed) for seed in SEEDS]
     runs = benchmark.pedantic(lambda: [model.run_scheduled(STACKS, window) for model in models])
     worst = report_worst(f"{mix}, listed", runs, capsys)
@@ -90,13 +90,11 @@ def test_fleet_leaves_half_of_each_quota_and_ends_before_its_next_run(
 ) -> None:
     fleet = ScheduledFleet(name="all")
     models = [AccountModel(requests[mix], share=BACKGROUND_SHARE, seed=seed) for seed in SEEDS]
-    runs = benchmark.pedantic(
-        lambda: [model.run_fleet(STACKS, fleet.max_concurrency_per_region) for model in models]
-    )
+    runs = benchmark.pedantic(lambda: [model.run_fleet(STACKS, 1) for model in models])
     worst = report_worst(f"{mix}, fleet", runs, capsys)
     assert worst.incomplete == 0
     assert worst.share <= 0.5
-    assert worst.minutes + compute_window_minutes(fleet, DEFAULTS) <= compute_max_interval(DEFAULTS.schedule)
+    assert worst.minutes + compute_window_minutes(fleet) <= compute_max_interval(DEFAULTS.schedule)
 
 
 def test_crowded_scans_are_incomplete(

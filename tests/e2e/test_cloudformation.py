@@ -65,6 +65,6 @@ def test_scanner_uses_a_value_accepted_in_the_cli(gate: GateDriver) -> None:
     assert gate.deployment.scan(ORDERS)["exitStatus"] == 0
 
 
-def test_fleet_scans_the_app_and_a_stack_of_driftwarden(gate: GateDriver) -> None:
+def test_fleet_scans_a_stack_of_driftwarden_and_skips_the_listed_app(gate: GateDriver) -> None:
     totals = json.loads(run_fleet(gate.emulator, "templates")["output"])["totals"]
-    assert (totals["stacks"], totals["notScanned"]) == (3, 0)
+    assert (totals["stacks"], totals["notScanned"]) == (1, 0)

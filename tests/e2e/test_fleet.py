@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -22,6 +22,18 @@ from tests.e2e.sample_stacks import SampleStacks
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 DRIFTED: Final = {edit.stack for edit in EDITS}
+CONFIGURATION: Final = """
+[defaults]
+schedule = "rate(1 day)"
+alert_subscriptions = ["arn:aws:sqs:us-east-1:000000000000:on-call-inbox"]
+alert_owners = { "platform" = ["arn:aws:sqs:us-east-1:000000000000:on-call-inbox"] }
+
+[[fleets]]
+name = "everything"
+source = "cdkd"
+owner = "platform"
+secrets = ["arn:aws:secretsmanager:us-east-1:000000000000:secret:shop/database"]
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,11 +50,14 @@ class Scenario:
 
 
 @pytest.fixture(scope="module")
-def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
+def scenario() -> Iterator[Scenario]:
     with Emulator() as emulator:
         samples = SampleStacks(emulator)
         samples.build()
-        deployment = deployed(emulator)
+        deployment, assembly = Deployment(emulator), emulator.folder / "cdk.out"
+        (emulator.folder / "config.toml").write_text(CONFIGURATION)
+        deployment.synthesize(assembly, emulator.folder / "config.toml")
+        deployment.install(assembly)
         apply_edits(emulator, samples)
         yield Scenario(emulator=emulator, samples=samples, deployment=deployment, run=run_fleet(emulator))
 

@@ -22,7 +22,6 @@ MEMBER: Final = "222233334444"
 CONFIGURATION: Final = f"""
 [defaults]
 schedule = "rate(1 day)"
-scanner_stacks = 1
 alert_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"]
 approval_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:approvers-inbox"]
 four_eyes = false

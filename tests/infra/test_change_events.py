@@ -166,7 +166,6 @@ def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_pa
             "deployers: not used unless a stack or fleet has watch_events",
         ),
         ('[defaults]\ndeployers = ["pipeline"]\n' + SHOP + "watch_events = true\n", "defaults.deployers.0"),
-        ("[defaults]\nbatch_window_seconds = 301\n" + SHOP, "defaults.batch_window_seconds"),
     ],
 )
 def test_rejects_invalid_or_unused_settings(write_config: ConfigWriter, text: str, message: str) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
-from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -39,7 +38,6 @@ include = ["Shop-*"]
 owner = "team-shop"
 schedule = "cron(0 3 * * ? *)"
 max_concurrency = 7
-tolerated_failure_percentage = 10
 event_bus = "drift"
 digest = true
 security_hub = true
@@ -51,8 +49,6 @@ PROPS = FleetMachineProps(
     coordinator_input={"fleet": {"name": "shops"}},
     fleet="shops",
     max_concurrency=7,
-    max_concurrency_per_region=2,
-    tolerated_failure_percentage=10,
 )
 
 
@@ -77,19 +73,12 @@ class TestFleetDefinition:
             "States.Format('runs/shops/{}/results', $$.Execution.Name)"
         )
 
-    @pytest.mark.parametrize(("per_region", "limits"), [(1, (7, 1)), (2, (3, 2)), (50, (1, 7))])
-    def test_limits_concurrency_in_total_and_per_region(
-        self, per_region: int, limits: tuple[int, int]
-    ) -> None:
-        regions = build_fleet_definition(replace(PROPS, max_concurrency_per_region=per_region))["States"][
-            "Scan"
-        ]
-        stacks = regions["ItemProcessor"]["States"]["ScanRegion"]
-        assert (regions["MaxConcurrency"], stacks["MaxConcurrency"]) == limits
+    def test_limits_concurrency_in_total_and_per_region(self) -> None:
+        assert (self.scans["MaxConcurrency"], self.region["MaxConcurrency"]) == (7, 1)
 
     def test_region_with_too_many_failures_stops_the_run(self) -> None:
         discover = build_fleet_definition(PROPS)["States"]["Discover"]
-        assert discover["Parameters"]["Payload"]["toleratedFailurePercentage"] == 10
+        assert discover["Parameters"]["Payload"]["toleratedFailurePercentage"] == 25
         assert self.region["ToleratedFailureCountPath"] == "$.toleratedFailures"
         assert not [name for name in self.scans if name.startswith("Tolerated")]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -10,7 +11,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
-from infra.config.layout import assign_scanner_stacks
+from infra.config.layout import MAX_SCANNERS_PER_STACK, assign_scanner_stacks
 from infra.config.models import DeploymentConfig, load_config
 from infra.stacks.quotas import check_quotas, render_with_placeholders
 from tests.infra import sizes
@@ -50,6 +51,15 @@ def test_adding_a_stack_anywhere_moves_no_other_scanner(write_config: ConfigWrit
 def test_removing_a_stack_moves_no_other_scanner(write_config: ConfigWriter) -> None:
     before, after = (get_assignments(load_config(write_config(build_config(n)))) for n in (300, 299))
     assert after.items() <= before.items()
+
+
+def test_full_scanner_stack_is_split_and_the_others_keep_their_scanners(write_config: ConfigWriter) -> None:
+    before, after = (get_assignments(load_config(write_config(build_config(n)))) for n in (300, 500))
+    sizes_after = Counter(after.values())
+    assert (max(before.values()), len(after)) == (10, 500)
+    assert 10 < len(sizes_after) < 20
+    assert max(sizes_after.values()) <= MAX_SCANNERS_PER_STACK
+    assert {after[key] - number for key, number in before.items()} == {0, 10}
 
 
 @pytest.mark.slow
@@ -114,7 +124,7 @@ LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
         ),
         (
             {"Q": {**QUEUE, "Properties": {"QueueName": "x" * 1_000_000}}},
-            "bytes per template (CloudFormation) exceeds the quota of 1000000; raise scanner_stacks",
+            "bytes per template (CloudFormation) exceeds the quota of 1000000; watch some of the listed",
         ),
         (
             {"P": {"Type": "AWS::IAM::Policy", "Properties": {"PolicyDocument": LARGE}}},

@@ -46,7 +46,6 @@ REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}'
 CONFIG = f"""
 [defaults]
 deployment = "Driftwarden-staging"
-scanner_stacks = 1
 [[stacks]]
 name = "Default"
 region = "{REGION}"

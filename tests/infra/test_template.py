@@ -157,7 +157,7 @@ def test_missed_scan_periods_fit_cloudwatch_limits(
     config = load_config(
         write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
     )
-    interval = compute_scan_interval(config.stacks[0], config.defaults)
+    interval = compute_scan_interval(config.stacks[0])
     evaluation = compute_evaluation_periods(interval)
     assert evaluation is not None
     period, periods = evaluation
@@ -172,7 +172,7 @@ def test_weekly_schedules_have_no_missed_scan_alarm(
     config = load_config(
         write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
     )
-    assert compute_evaluation_periods(compute_scan_interval(config.stacks[0], config.defaults)) is None
+    assert compute_evaluation_periods(compute_scan_interval(config.stacks[0])) is None
 
 
 @pytest.mark.parametrize(
@@ -198,8 +198,6 @@ def test_flexible_time_window(
         ('schedule = "rate(7 days)"', 1440, 1440),
         ('schedule = "cron(0 3 * * ? *)"', 60, 60),
         ('schedule = "cron(0/10 9-17 ? * MON-FRI *)"', 9, 2),
-        ("flexible_window_minutes = 30", 30, 15),
-        ("flexible_window_minutes = 0", 0, 0),
     ],
 )
 def test_scans_are_spread_over_the_shortest_interval(
@@ -207,8 +205,8 @@ def test_scans_are_spread_over_the_shortest_interval(
 ) -> None:
     tables = '[[stacks]]\nname = "A"\nregion = "us-east-1"\n[[fleets]]\nname = "all"\n'
     config = load_config(write_config(f"[defaults]\n{defaults}\n{tables}"))
-    assert compute_window_minutes(config.stacks[0], config.defaults) == stack
-    assert compute_window_minutes(config.fleets[0], config.defaults) == fleet
+    assert compute_window_minutes(config.stacks[0]) == stack
+    assert compute_window_minutes(config.fleets[0]) == fleet
 
 
 def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path], tmp_path: Path) -> None:
@@ -308,7 +306,6 @@ def test_subscription_keeps_its_logical_id_when_the_list_changes() -> None:
 def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     config = write_config("""
         [defaults]
-        reserved_concurrency = 1
         alert_subscriptions = [
           "ops@example.com",
           "https://example.com/alerts",
@@ -323,8 +320,6 @@ def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: P
     for topic in ("Alerts", "Alarms"):
         protocols = [s["Protocol"] for s in subscriptions if s["TopicArn"]["Ref"].startswith(topic)]
         assert sorted(protocols) == ["email", "https", "sqs"]
-    (function,) = assembly.find_resources("AWS::Lambda::Function").values()
-    assert function["ReservedConcurrentExecutions"] == 1
 
 
 def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.types import Call
 from driftwarden.scan.read.context import _wrap_client_error
 from driftwarden.secrets.fetch import SecretSource, _describe_error
-from infra.config.models import ScheduledFleet, WatchedStack
+from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 
 DENIED = "User: arn:aws:sts::111122223333:assumed-role/scan/x is not authorized to perform:"
 KEY = "arn:aws:kms:us-east-1:111122223333:key/1"
@@ -93,9 +93,12 @@ def test_denied_write_names_the_dependent_action() -> None:
     [
         {"extra_read_actions": ["secretsmanager:GetSecretValue"]},
         {"role_arn": "arn:aws:iam::111122223333:role/custom", "secrets": [SECRET]},
-        {"role_arn": "arn:aws:iam::111122223333:role/driftwarden-reader", "batch_reads": False},
+        {
+            "role_arn": "arn:aws:iam::111122223333:role/driftwarden-reader",
+            "resource_types": ["AWS::SQS::Queue"],
+        },
     ],
 )
 def test_settings_that_cannot_take_effect_are_refused(settings: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match=r"every secret|not used with role_arn"):
-        WatchedStack(name="Shop", region="us-east-1", **settings)
+        DeploymentConfig(stacks=[WatchedStack(name="Shop", region="us-east-1", **settings)])
