@@ -16,6 +16,7 @@ class ChangeEventEnvironment(FunctionEnvironment):
     Attributes:
         watched: Maps `{account}/{region}/{qualified name}` to its `undeclared` mode. An empty account means
             the function's own.
+        fleets: Names of the fleets with change events. Their scans are sent to `scan_queue_url`.
         deployers: ARN patterns of the principals that deploy stacks.
         own_roles: ARNs of the roles that perform reverts.
     """
@@ -25,6 +26,8 @@ class ChangeEventEnvironment(FunctionEnvironment):
     watched: Json[dict[str, UndeclaredMode]] = Field(
         alias="WATCHED_STACKS", default_factory=read_settings_layer, validate_default=True
     )
+    fleets: Json[list[str]] = Field(alias="WATCHED_FLEETS", default=[])
+    scan_queue_url: str = Field(alias="SCAN_QUEUE_URL", default="")
     deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
 

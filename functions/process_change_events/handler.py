@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from process_change_events.environment import ChangeEventEnvironment
-from process_change_events.processor import ChangeEventProcessor
+from process_change_events.processor import process_batch
 from runtime.function import logger, run_with_redaction
 
 if TYPE_CHECKING:
@@ -22,4 +22,4 @@ def handler(event: dict[str, Any], _: LambdaContext) -> dict[str, Any]:
     Raises:
         PublishError: A scan could not be started. SQS redelivers the batch; duplicate scans are harmless.
     """
-    return run_with_redaction(lambda: ChangeEventProcessor(ChangeEventEnvironment.load())(event))
+    return run_with_redaction(lambda: process_batch(event, ChangeEventEnvironment.load()))

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
-from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import StackId
+from driftwarden.scan.attribution.events import is_global_source
 from driftwarden.scan.change_events.matching import KnownPrincipals, ResourceWrite, match_writes
 from driftwarden.scan.change_events.queue import POSTPONED_KEY
 from driftwarden.scan.change_events.resource_index import ResourceIndex
@@ -21,12 +22,14 @@ ChangeMessage: TypeAlias = ScanEvent | Mapping[str, Any]
 
 MAX_WRITES_PER_SCAN: Final = 500
 """Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
+_ACCOUNT_ID: Final = re.compile(r"\d{12}")
 
 
 @dataclass(slots=True)
 class RescanRequest:
     """The pending writes to one stack, and the number of times that its scan was postponed."""
 
+    index: ResourceIndex
     writes: dict[tuple[str, bool], ResourceWrite] = field(default_factory=dict)
     postponed: int = 0
 
@@ -35,14 +38,12 @@ class RescanRequest:
         key = (write.logical_id, write.deployer)
         self.writes[key] = max(write, self.writes.get(key, write))
 
-    def build_events(self, stack: StackId, undeclared: UndeclaredMode) -> Iterator[dict[str, Any]]:
-        """Yield scanner events with at most `MAX_WRITES_PER_SCAN` writes each."""
+    def build_events(self, full_scan: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+        """Yield copies of a full scan's event with at most `MAX_WRITES_PER_SCAN` writes each."""
         writes = sorted(self.writes.values())
         for start in range(0, len(writes), MAX_WRITES_PER_SCAN):
             yield {
-                "stack": stack.name,
-                "region": stack.region,
-                "undeclared": undeclared,
+                **full_scan,
                 "postponed": self.postponed,
                 "touched": [
                     {"logicalId": write.logical_id, "at": write.at, "deployer": write.deployer}
@@ -72,38 +73,47 @@ def _parse_body(record: SQSRecord) -> ChangeMessage:
     body = record.json_body
     if POSTPONED_KEY in body:
         return ScanEvent.model_validate(body[POSTPONED_KEY])
-    return {**body["detail"]}
+    detail = {**body["detail"]}
+    account = detail["recipientAccountId"]
+    # EventBridge sets `account`, so one member account cannot send events about another.
+    if body.get("account", account) != account or not _ACCOUNT_ID.fullmatch(account):
+        raise ValueError("account")
+    return detail
+
+
+def list_regions(messages: Iterable[ChangeMessage], own_account: str) -> dict[str, set[str]]:
+    """Return the regions whose stacks the messages can refer to, by account. `*` means all regions."""
+    regions: dict[str, set[str]] = {}
+    for message in messages:
+        if isinstance(message, ScanEvent):
+            account, region = parse_role_account(message.role_arn) or own_account, message.region
+        else:
+            account, region = message["recipientAccountId"], str(message.get("awsRegion"))
+            region = "*" if is_global_source(str(message.get("eventSource"))) else region
+        regions.setdefault(account, set()).add(region)
+    return regions
 
 
 def build_rescan_requests(
     messages: Iterable[ChangeMessage],
-    stacks: Mapping[StackId, ResourceIndex],
+    indexes: Mapping[str, list[ResourceIndex]],
     principals: KnownPrincipals,
-    account: str,
-) -> dict[StackId, RescanRequest]:
-    """Group CloudTrail events and postponed scans by stack. `account` is the function's own account id."""
-    requests: dict[StackId, RescanRequest] = {}
+    own_account: str,
+) -> Iterable[RescanRequest]:
+    """Group CloudTrail events and postponed scans by stack. `indexes` are by account id."""
+    requests = {index.stack_id: RescanRequest(index) for found in indexes.values() for index in found}
     for message in messages:
-        if isinstance(message, ScanEvent):
-            _merge_postponed(message, stacks, account, requests)
-        else:
-            for index, write in match_writes(message, stacks.values(), principals):
-                requests.setdefault(index.stack_id, RescanRequest()).add(write)
-    return requests
-
-
-def _merge_postponed(
-    event: ScanEvent,
-    stacks: Mapping[StackId, ResourceIndex],
-    account: str,
-    requests: dict[StackId, RescanRequest],
-) -> None:
-    stack = StackId.from_ref(event.ref, parse_role_account(event.role_arn) or account)
-    if stack not in stacks:
-        logger.warning("Dropped a postponed scan of %s, which is not watched or has no index", stack.name)
-        return
-    request = requests.setdefault(stack, RescanRequest())
-    request.postponed = max(request.postponed, event.postponed)
-    for entry in event.touched:
-        write = ResourceWrite(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
-        request.add(write)
+        if not isinstance(message, ScanEvent):
+            for index, write in match_writes(message, indexes[message["recipientAccountId"]], principals):
+                requests[index.stack_id].add(write)
+            continue
+        stack = StackId.from_ref(message.ref, parse_role_account(message.role_arn) or own_account)
+        if (request := requests.get(stack)) is None:
+            logger.warning("Dropped a postponed scan of %s, which is not watched or has no index", stack.name)
+            continue
+        request.postponed = max(request.postponed, message.postponed)
+        for entry in message.touched:
+            request.add(
+                ResourceWrite(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
+            )
+    return requests.values()

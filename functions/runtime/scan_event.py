@@ -32,11 +32,12 @@ class ResourceWriteEntry(BaseModel):
 
 
 class IntegrationSettings(BaseModel):
-    """Per-stack overrides of the attribution and sink settings, for a scanner that serves many stacks."""
+    """Per-stack overrides of the function's settings, for a scanner that serves many stacks."""
 
     model_config = _MODEL_CONFIG
 
     attribution: bool = False
+    changes_queue: str | None = None
     security_hub: bool = False
     event_bus: str | None = None
     chat_topic_arn: str | None = None
@@ -54,6 +55,7 @@ class ScanEvent(BaseModel):
         allow_destroyed: If the state is gone, close the findings instead of failing. Set for stacks that were
             discovered, not listed in the configuration.
         scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
+        expects_events: Report edits for which no change event arrived.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
     """
@@ -74,6 +76,7 @@ class ScanEvent(BaseModel):
     nested: bool = True
     allow_destroyed: bool = False
     scheduled_time: str | None = None
+    expects_events: bool = False
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
 

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import DriftwardenError, PublishError
+from driftwarden.scan.change_events.queue import postpone_scan
 from runtime.function import ScannerEnvironment, logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
+from scan_stack.partial import MAX_POSTPONEMENTS
 from scan_stack.run import Invocation, run
 
 if TYPE_CHECKING:
@@ -19,9 +24,10 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
     """Scan one stack and return the resource counts, exit status and S3 key of the report.
 
     Raises an error if the scan or its delivery fails, so that Lambda counts the failure and sends the event
-    to the dead-letter queue.
+    to the dead-letter queue. A fleet's partial scans arrive as an SQS batch of one message.
     """
-    return run_with_redaction(lambda: _scan(event, _parse_context(context), ScannerEnvironment.load()))
+    scan = _scan_message if isinstance(event, dict) and "Records" in event else _scan
+    return run_with_redaction(lambda: scan(event, _parse_context(context), ScannerEnvironment.load()))
 
 
 def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
@@ -32,6 +38,21 @@ def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnv
     if environment.heartbeat_url and is_complete and is_scheduled_request(event):
         send_heartbeat(environment.heartbeat_url)
     return response
+
+
+def _scan_message(batch: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
+    """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
+    (record,) = batch["Records"]
+    event = json.loads(record["body"])
+    try:
+        return run(event, invocation, environment)
+    except DriftwardenError as error:
+        if (attempt := event["postponed"]) < MAX_POSTPONEMENTS:
+            retry = event | {"postponed": attempt + 1}
+            postpone_scan(get_default_clients(), event["connections"]["changesQueue"], retry, attempt)
+        elif isinstance(error, PublishError):
+            raise  # Other failures are in the finding history, so the fleet's next run scans the stack.
+        return {"stack": event["stack"], "region": event["region"], "failed": type(error).__name__}
 
 
 def _parse_context(context: LambdaContext) -> Invocation:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
@@ -50,11 +51,13 @@ def run_scan(
     deadline: float = math.inf,
     control_bucket: str | None = None,
     reports_bucket: str | None = None,
+    before_reads: Callable[[StackState], None] = lambda _: None,
 ) -> CompletedScan | SkippedScan:
     """Compare the requested resources with the recorded state and the snapshot.
 
     A full scan appends the stack's nested stacks to `nested`, even if its own state is unreadable.
     Resources that are not read by `deadline` (a `time.monotonic` value) are reported as not compared.
+    `before_reads` receives each state whose resources are about to be read.
 
     Returns:
         The results, or a `SkippedScan`.
@@ -89,6 +92,8 @@ def run_scan(
         if event.nested and not event.touched:
             nested.extend(find_nested_stacks(store, event.ref))
         state = loading.result()
+    if state is None and event.touched:
+        return SkippedScan(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
         return _build_destroyed_scan(event, state_clients, loading_rules.result()[0])
     selector = select_resources(event, state)
@@ -106,6 +111,7 @@ def run_scan(
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE)
 
     def scan_state(state: StackState) -> StackReport:
+        before_reads(state)
         (report,) = scan_stacks(
             [state], clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter
         )

@@ -5,13 +5,13 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
-from driftwarden.core.errors import PublishError, RoleNotAssumed
+from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
 from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
@@ -83,6 +83,8 @@ class ScanRunner:
         self._role_arn = role_arn
         self._is_partial = False
         self._digest = False
+        self._indexed_revision = ""
+        self._index_notices: list[Notice] = []
         self._inputs: ScanInputs | None = None
         self._invocation = invocation
         read_time = max(invocation.remaining - _PUBLISH_MARGIN, invocation.remaining / 2)
@@ -113,6 +115,9 @@ class ScanRunner:
         """Scan the stack and publish the results. Raises `DriftwardenError` if either step fails."""
         logger.append_keys(account=self._stack.account, region=self._stack.region, stack=self._stack.name)
         self._is_partial = is_partial_request(raw)
+        with suppress(DriftwardenError):  # The scan reports an invalid event.
+            overrides = parse_event(raw, self._environment).connections or ()
+            self._environment = self._environment.model_copy(update=dict(overrides))
         if self._is_partial and not self._environment.changes_queue:
             return self._skip(raw, SkippedScan(reason="change events are disabled for this stack"))
         lease = self._acquire_lease()
@@ -136,8 +141,7 @@ class ScanRunner:
                 self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
             )
             mute: MuteMode = "account" if role_denied else "digest" if self._digest else ""
-            if not self._is_partial:
-                document = document.add_notices(self._refresh_resource_index(document))
+            document = document.add_notices(self._index_notices)
             self._publisher.nested = [ref.name for ref in self.nested] if self._tracks_nested else []
             delivery = self._publisher.publish(
                 document, attribute, dispatcher, mute=mute, inputs=self._inputs
@@ -220,8 +224,6 @@ class ScanRunner:
             self._publisher.owner = None if event.owner_tag else event.owner
             self._digest = event.digest
             self._tracks_nested = event.nested and not self._is_partial and self._stack == self._root
-            if event.connections:
-                self._environment = self._environment.model_copy(update=dict(event.connections))
             scanned = pipeline.run_scan(
                 event,
                 redactor,
@@ -231,6 +233,7 @@ class ScanRunner:
                 self._read_deadline,
                 self._environment.control_bucket,
                 self._environment.reports_bucket,
+                self._save_resource_index,
             )
             if isinstance(scanned, SkippedScan):
                 return scanned
@@ -258,6 +261,8 @@ class ScanRunner:
         if self._attributor:
             self._inputs = ScanInputs(
                 next_scan_within=timedelta(minutes=minutes),
+                indexed_revision=self._indexed_revision,
+                expects_events=event.expects_events,
                 records=self._attributor.state.records,
                 other_stacks=self._attributor.state.other_stacks,
                 rules=scanned.rules,
@@ -308,20 +313,20 @@ class ScanRunner:
             # The next scan repeats the write.
             logger.warning("%s", error)
 
-    def _refresh_resource_index(self, document: ScanReport) -> list[Notice]:
-        if self._environment.changes_queue is None or self._attributor is None or document.during_deployment:
-            return []
+    def _save_resource_index(self, state: StackState) -> None:
+        """Save the index first, so that an edit is either read by this scan or matched to its event."""
+        if self._environment.changes_queue is None or self._is_partial:
+            return
         # Imported lazily: most stacks are only scanned on a schedule.
         from driftwarden.scan.change_events.resource_index import build_resource_index, save_resource_index
 
-        index = build_resource_index(
-            self._attributor.state, account=self._scan.account, scanner=self._invocation.function
-        ).model_copy(update={"nested": [ref.name for ref in self.nested]})
+        index = build_resource_index(state, account=self._scan.account, scanner=self._invocation.function)
         try:
-            return save_resource_index(self._bucket, index)
+            self._index_notices += save_resource_index(self._bucket, index)
+            self._indexed_revision = "" if self._index_notices else state.origin.etag
         except PublishError as error:
+            self._indexed_revision = ""
             logger.warning("%s", error)
-            return []
 
     def _build_failure_report(self, error: Exception) -> ScanReport:
         return build_failure_report(

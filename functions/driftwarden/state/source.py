@@ -32,6 +32,9 @@ class StackSource(Protocol):
     def list_stacks(self) -> tuple[StackRef, ...]:
         """Return every deployed stack, including nested stacks, sorted by name and region."""
 
+    def list_revisions(self) -> dict[StackRef, str]:
+        """Return the `StateOrigin.etag` of each stack of `list_stacks`; empty if the listing lacks it."""
+
     def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
         """Return the stacks nested in `ref`, at any depth."""
 

@@ -96,6 +96,9 @@ class StateStore(StackSource):
         Legacy state without a region is listed with an empty region, and loading it raises StateUnreadable.
         It is omitted if the stack has been migrated to a regional key.
         """
+        return tuple(self.list_revisions())
+
+    def list_revisions(self) -> dict[StackRef, str]:
         return self._list(self._keys.root)
 
     def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
@@ -245,15 +248,16 @@ class StateStore(StackSource):
 
     def _list_by_name(self, name: str, *, nested: bool) -> tuple[StackRef, ...]:
         prefix = self._keys.build_stack_prefix(name)
-        return self._list(prefix.removesuffix("/") if nested else prefix)
+        return tuple(self._list(prefix.removesuffix("/") if nested else prefix))
 
-    def _list(self, prefix: str) -> tuple[StackRef, ...]:
-        refs = {ref for key in self.bucket.list_etags(prefix) if (ref := self._keys.parse(key))}
+    def _list(self, prefix: str) -> dict[StackRef, str]:
+        etags = self.bucket.list_etags(prefix)
+        refs = {ref: etag for key, etag in etags.items() if (ref := self._keys.parse(key))}
         regional = {ref for ref in refs if ref.region}
-        legacy = {StackRef(ref.name, self._read_legacy_region(ref.name)) for ref in refs - regional}
+        legacy = {StackRef(ref.name, self._read_legacy_region(ref.name)) for ref in refs.keys() - regional}
         migrated = {ref.name for ref in regional}
         legacy = {ref for ref in legacy if ref.region or ref.name not in migrated}
-        return tuple(sorted(regional | legacy))
+        return {ref: refs.get(ref, "") for ref in sorted(regional | legacy)}
 
     def _read_legacy_region(self, name: str) -> str:
         stored = self.bucket.get(self._keys.build_legacy_state_key(name))

@@ -55,6 +55,8 @@ class ScanInputs:
         ignores_undeclared: Whether the `undeclared` setting is `ignore`.
         lacks_acceptances: Whether the accepted values could not be loaded.
         next_scan_within: The longest time until the next scan.
+        indexed_revision: The stack's revision, if this scan saved its resource index for change events.
+        expects_events: Whether every edit since the last full scan should have caused a partial scan.
         read_live_value: Reads the redacted value at a logical id and path again, or returns UNKNOWN.
     """
 
@@ -64,6 +66,8 @@ class ScanInputs:
     ignores_undeclared: bool = False
     lacks_acceptances: bool = False
     next_scan_within: timedelta = timedelta()
+    indexed_revision: str = ""
+    expects_events: bool = False
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
     read_live_value: Callable[[str, Path], Any] = lambda _logical_id, _path: UNKNOWN

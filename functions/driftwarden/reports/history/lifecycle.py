@@ -34,6 +34,7 @@ from driftwarden.reports.history.model import (
 )
 from driftwarden.reports.history.notices import track_notices
 from driftwarden.reports.history.reverts import check_reverts
+from driftwarden.reports.history.schedule import track_schedule
 from driftwarden.version import __version__
 
 ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
@@ -84,7 +85,8 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
     )
     counts = before.daily_counts | {now[:10]: dict(Counter(finding.level for finding in after.open_findings))}
     after = track_coverage(check_reverts(after, evidence), evidence)
-    return track_notices(after, evidence, was_destroyed=bool(before.destroyed_at)).model_copy(
+    after = track_notices(after, evidence, was_destroyed=bool(before.destroyed_at))
+    return track_schedule(before, after, evidence).model_copy(
         update={
             "days": _update_daily_severity(before, after, now),
             "daily_counts": dict(sorted(counts.items())[-TREND_DAYS:]),

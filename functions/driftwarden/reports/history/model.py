@@ -217,6 +217,9 @@ class FindingHistory(VersionedModel):
         coverage: The declared paths that were and were not compared, by logical id (see `coverage.py`).
         coverage_release: The release that recorded `coverage`.
         settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.
+        revision: The stack's revision in the last full scan, if change events can be matched to it.
+        expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
+        unreported_edits: When a full scan found an edit whose event has not arrived, by logical id.
     """
 
     schema_version: Literal[3] = 3
@@ -243,6 +246,9 @@ class FindingHistory(VersionedModel):
     settled_reverts: list[str] = Field(default=[])
     coverage: dict[str, str] = Field(default={})
     coverage_release: str = ""
+    revision: str = ""
+    expires_on: str = ""
+    unreported_edits: dict[str, Timestamp] = Field(default={})
 
     def get_id(self, finding: TrackedFinding) -> str:
         """Return the id that names one of the findings in commands."""

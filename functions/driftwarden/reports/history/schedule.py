@@ -47,6 +47,8 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
     """Return `after` with the fields that `is_scan_due` reads, and a notice for each edit without an event."""
     document, inputs = evidence.document, evidence.inputs
     now, waiting = document.finished_at, before.unreported_edits
+    if not (before.revision or inputs.indexed_revision or waiting):
+        return after
     if document.is_partial:
         waiting = {name: found for name, found in waiting.items() if not document.covers(name)}
         return after.model_copy(update={"unreported_edits": waiting})

@@ -134,6 +134,11 @@ def get_event_region(resource_type: str, region: str) -> str:
     )
 
 
+def is_global_source(source: str) -> bool:
+    """Return whether an `eventSource` logs the events for the stacks of all regions in one region."""
+    return source.removesuffix(".amazonaws.com") in map(str.lower, _GLOBAL_SERVICES)
+
+
 def _get_service(resource_type: str) -> str:
     return resource_type.removeprefix("AWS::").partition("::")[0]
 

@@ -11,7 +11,7 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 
-POSTPONE_MINUTES: Final = (5, 10, 15, 15, 15, 15)
+POSTPONE_MINUTES: Final = (2, 5, 10, 15, 15, 15)
 """Delay of each successive postponement. SQS allows at most 15 minutes.
 
 Each attempt invokes two functions, and Lambda drops a chain of requests after about 16 invocations (Lambda

@@ -57,8 +57,6 @@ class ResourceIndex(VersionedModel):
     source: SourceKind = SourceKind.CDKD
     scanner: str
     resources: list[IndexedResource] = Field(default=[])
-    nested: list[str] = Field(default=[])
-    """Names of the nested stacks, which have their own indexes."""
 
     @property
     def stack_id(self) -> StackId:

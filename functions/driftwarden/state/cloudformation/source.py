@@ -72,6 +72,9 @@ class CloudFormationSource(StackSource):
         return tuple(warning for catalog in self._catalogs.values() for warning in catalog.warnings)
 
     def list_stacks(self) -> tuple[StackRef, ...]:
+        return tuple(self.list_revisions())
+
+    def list_revisions(self) -> dict[StackRef, str]:
         return self._list(self._regions)
 
     def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
@@ -94,7 +97,7 @@ class CloudFormationSource(StackSource):
         if names and len(regions) == 1 and not all_stacks and not any(map(is_pattern, names)):
             found = (ref for name in names for ref in self._select_by_name(name, regions[0], nested=nested))
             return tuple(dict.fromkeys(found))
-        if not (stacks := self._list(regions)):
+        if not (stacks := tuple(self._list(regions))):
             raise StateNotFound(
                 f"There are no CloudFormation stacks in {', '.join(regions)}. Check the region."
             )
@@ -152,14 +155,13 @@ class CloudFormationSource(StackSource):
     def _describe_lineage(self, ref: StackRef) -> list[StackDescription]:
         return self.get_catalog(ref.region).describe_lineage(ref.name)
 
-    def _list(self, regions: Iterable[str]) -> tuple[StackRef, ...]:
-        return tuple(
-            sorted(
-                StackRef(name, region, self.kind)
-                for region in regions
-                for name in self.get_catalog(region).list_stacks()
-            )
+    def _list(self, regions: Iterable[str]) -> dict[StackRef, str]:
+        stacks = (
+            (StackRef(name, region, self.kind), stack.revision)
+            for region in regions
+            for name, stack in self.get_catalog(region).list_stacks().items()
         )
+        return dict(sorted(stacks))
 
     def _select_by_name(self, name: str, region: str, *, nested: bool) -> list[StackRef]:
         catalog = self.get_catalog(region)
