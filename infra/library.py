@@ -70,13 +70,15 @@ class DriftScanner(Construct):
         self.shared = add_code_assets(self, common)
         scanners = ScannerGroup(self, self.shared, self.stacks) if stacks else None
         created = [scanners.add(watched, self.stacks) for watched in self.stacks] if scanners else []
-        self.changes = self._create_change_pipeline(
-            [scanner for scanner in created if scanner.watched.watch_events]
-        )
+        watching = [scanner for scanner in created if scanner.watched.watch_events]
+        self.changes = self._create_change_pipeline(watching) if watching else None
 
-    def _create_change_pipeline(self, scanners: Sequence[ScannerFunction]) -> ChangeEventPipeline | None:
-        if not scanners:
-            return None
+    def watch_fleets(self, fleets: Sequence[ScheduledFleet]) -> None:
+        """Route change events to these fleets. `FleetScanner` calls this."""
+        self.changes = self.changes or self._create_change_pipeline([])
+        self.changes.add_fleets(fleets)
+
+    def _create_change_pipeline(self, scanners: Sequence[ScannerFunction]) -> ChangeEventPipeline:
         return ChangeEventPipeline(
             self,
             "Changes",
@@ -132,5 +134,7 @@ class FleetScanner(Construct):
         if config.uses_chat and not any(watched.chat for watched in scanner.stacks):
             # The topic has a fixed name, so its logical id must not depend on who uses it.
             create_chat_topic(scanner, scanner.shared)
+        if config.event_watched_fleets:
+            scanner.watch_fleets(config.event_watched_fleets)
         name = f"{cdk.Stack.of(self).stack_name}-fleets"
         FleetInfrastructure(self, "Default", config=config, shared=scanner.shared, name=name)

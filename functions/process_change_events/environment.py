@@ -16,7 +16,7 @@ class ChangeEventEnvironment(FunctionEnvironment):
     Attributes:
         watched: Maps `{account}/{region}/{qualified name}` to its `undeclared` mode. An empty account means
             the function's own.
-        fleets: Names of the fleets with change events. Their scans are sent to `scan_queue_url`.
+        fleets: Names of the fleets with change events. Their scans are sent to the FIFO queue `scan_queue`.
         deployers: ARN patterns of the principals that deploy stacks.
         own_roles: ARNs of the roles that perform reverts.
     """
@@ -27,7 +27,7 @@ class ChangeEventEnvironment(FunctionEnvironment):
         alias="WATCHED_STACKS", default_factory=read_settings_layer, validate_default=True
     )
     fleets: Json[list[str]] = Field(alias="WATCHED_FLEETS", default=[])
-    scan_queue_url: str = Field(alias="SCAN_QUEUE_URL", default="")
+    scan_queue: str = Field(alias="SCAN_QUEUE", default="")
     deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
 

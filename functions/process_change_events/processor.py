@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import uuid
 from collections.abc import Mapping
+from functools import cache
 from typing import Any
 
 from driftwarden.aws.clients import get_default_clients
@@ -49,7 +50,7 @@ def _start_scan(index: ResourceIndex, scan: Mapping[str, Any], environment: Chan
     if "roleArn" in scan:
         # A message group is processed one message at a time, and some quotas span an account's regions.
         clients.retrying_client("sqs").send_message(
-            QueueUrl=environment.scan_queue_url,
+            QueueUrl=_get_queue_url(environment.scan_queue),
             MessageBody=payload,
             MessageGroupId=index.account,
             MessageDeduplicationId=uuid.uuid4().hex,
@@ -65,3 +66,8 @@ def _start_scan(index: ResourceIndex, scan: Mapping[str, Any], environment: Chan
         logger.warning("The scanner function of %s no longer exists", index.stack)
         return False
     return True
+
+
+@cache
+def _get_queue_url(name: str) -> str:
+    return get_default_clients().retrying_client("sqs").get_queue_url(QueueName=name)["QueueUrl"]

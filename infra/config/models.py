@@ -110,6 +110,11 @@ class DeploymentConfig(BaseModel):
         """The stacks with `watch_events` enabled."""
         return [stack for stack in self.stacks if stack.watch_events]
 
+    @property
+    def event_watched_fleets(self) -> list[ScheduledFleet]:
+        """The fleets with `watch_events` enabled."""
+        return [fleet for fleet in self.fleets if fleet.watch_events]
+
 
 class _ConfigFile(DeploymentConfig):
     """The whole configuration file."""

@@ -159,6 +159,8 @@ class ScheduledFleet(StackTable, FleetDefinition):
 
     name: FleetName
     """Unique name, used in reports and in the name of the state machine."""
+    watch_events: bool = True
+    """Scan changed resources, and whole stacks only daily and after deployments, where events arrive."""
     max_concurrency: int = Field(default=20, ge=1, le=1000)
     """Number of stacks scanned concurrently. Each account and region is scanned one stack at a time."""
     digest: bool = False

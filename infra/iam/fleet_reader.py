@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
+from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from infra.config.grants import ReadGrants
 from infra.iam.assets import grant_asset_reads
 from infra.iam.cloudformation import ALL_STACKS_ARN, allow_stack_reads
@@ -22,7 +24,9 @@ from infra.iam.scanner import (
     get_security_hub_product_arn,
 )
 
+_TRAIL_ACTIONS: Final = ["cloudtrail:DescribeTrails", "cloudtrail:GetEventSelectors", "cloudtrail:GetTrailStatus"]
 _STATE_JUSTIFICATIONS: Final = {
+    "CheckTrails": "The trails are not known in advance, and can belong to the management account.",
     "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
     "DecryptState": "The state bucket's key is not known in advance. "
     "Use is restricted to that bucket's objects, through S3.",
@@ -50,8 +54,11 @@ def grant_account_read(
     ):
         role.add_to_policy(statement)
     records = [f"{bucket}/*" for bucket in bucket_arns]
+    rule = f"arn:{cdk.Aws.PARTITION}:events:*:{cdk.Aws.ACCOUNT_ID}:rule/{FORWARDING_RULE}"
     for sid, actions, resources in (
         ("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"]),
+        ("CheckTrails", _TRAIL_ACTIONS, ["*"]),
+        ("CheckForwarding", ["events:DescribeRule", "events:ListTargetsByRule"], [rule]),
         ("ReadEnabledRegions", ["ec2:DescribeRegions"], ["*"]),
         ("ListBuckets", ["s3:ListAllMyBuckets"], ["*"]),
         ("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [*bucket_arns]),
@@ -68,6 +75,7 @@ def grant_account_read(
         )
     )
     suppress_all_resources(role, READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
+    suppress_wildcard_arns(role, "The rule has the same name in every region.", rule)
     suppress_wildcard_arns(
         role, "The role reads the records of all stacks of the account.", ALL_STACKS_ARN, *records
     )

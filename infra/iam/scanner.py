@@ -156,6 +156,11 @@ def get_changes_queue_name(defaults: DeploymentDefaults) -> str:
     return f"{defaults.deployment}-changes"
 
 
+def get_queue_arn(name: str) -> str:
+    """Return the ARN of one of the deployment's queues without creating a cross-stack reference."""
+    return f"arn:{cdk.Aws.PARTITION}:sqs:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}:{name}"
+
+
 def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> iam.PolicyStatement:
     """Allow use of the data key that hashes secrets in this stack's snapshot."""
     stack = get_stack_id(watched)

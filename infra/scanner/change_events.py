@@ -13,21 +13,25 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.reports.storage.keys import RESOURCE_INDEXES
+from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
-from infra.config.models import WatchedStack
+from infra.config.models import ScheduledFleet, WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import allow_key_use
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
     get_changes_queue_name,
+    get_event_bus_arn,
+    get_queue_arn,
 )
 from infra.scanner.event_pattern import build_event_pattern
+from infra.scanner.scan_queue import get_scan_queue_name
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
 from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
-TIMEOUT_MINUTES = 1
+TIMEOUT_MINUTES = 3
+"""Enough for a new function instance to load the resource indexes of 10,000 stacks."""
 _BATCH_SIZE = 1000
 _MAX_RECEIVE_COUNT = 5
 
@@ -35,7 +39,7 @@ _MAX_RECEIVE_COUNT = 5
 class ChangeEventPipeline(Construct):
     """EventBridge rules, SQS queue and Lambda function that rescan a resource after a write event.
 
-    Applies to stacks with `watch_events = true`.
+    Applies to stacks with `watch_events = true`, and to the fleets that are passed to `add_fleets`.
     """
 
     def __init__(
@@ -53,7 +57,8 @@ class ChangeEventPipeline(Construct):
         self._shared = shared
         self._scanners = scanners
         self.queue = self._create_queue()
-        self._create_rule()
+        self._target = self._create_target()
+        self._create_rule("Rule1")
         self.watcher = self._create_watcher()
         self.ignore_revert_roles([])
         self._add_event_source()
@@ -64,6 +69,48 @@ class ChangeEventPipeline(Construct):
             [*role_arns, *_list_cross_account_revert_roles(self._stacks)]
         )
         self.watcher.function.add_environment("OWN_ROLES", roles_json)
+
+    def add_fleets(self, fleets: Sequence[ScheduledFleet]) -> None:
+        """Route events to the stacks of these fleets, and accept the events that their accounts forward."""
+        names, queue = [fleet.name for fleet in fleets], get_scan_queue_name(self._shared.defaults)
+        self.watcher.function.add_environment("WATCHED_FLEETS", json.dumps(names))
+        self.watcher.function.add_environment("SCAN_QUEUE", queue)
+        bucket, keys = self._shared.reports.bucket_arn, [build_fleet_key(name, "scans.json") for name in names]
+        for statement in (
+            _allow_listing(bucket, keys, "ListFleetScans"),
+            iam.PolicyStatement(
+                sid="ReadFleetScans", actions=["s3:GetObject"], resources=[f"{bucket}/{key}" for key in keys]
+            ),
+            iam.PolicyStatement(
+                sid="QueueFleetScans",
+                actions=["sqs:GetQueueUrl", "sqs:SendMessage"],
+                resources=[get_queue_arn(queue)],
+            ),
+            allow_key_use(self._shared.key.key_arn, "sqs", sid="EncryptFleetScans"),
+        ):
+            self.watcher.role.add_to_policy(statement)
+        self._create_rule("ForwardedRule", self._create_bus(fleets))
+
+    def _create_bus(self, fleets: Sequence[ScheduledFleet]) -> events.IEventBus:
+        """Create the bus for forwarded events, so that no other account needs access to the default bus."""
+        roles = [role for table in (*self._stacks, *fleets) for role in table.reader_role_arns]
+        accounts = sorted({role.split(":")[4] for role in roles})
+        senders = {"Accounts": {"aws:PrincipalAccount": accounts}} if accounts else {}
+        name = get_changes_queue_name(self._shared.defaults)
+        statements = [
+            {
+                "Sid": sid,
+                "Effect": "Allow",
+                "Principal": "*",
+                "Action": "events:PutEvents",
+                "Resource": get_event_bus_arn(name),
+                "Condition": {"StringEquals": condition},
+            }
+            for sid, condition in senders.items()
+        ]
+        policy = {"Version": "2012-10-17", "Statement": statements} if statements else None
+        bus = events.CfnEventBus(self, "Bus", name=name, policy=policy)
+        return events.EventBus.from_event_bus_name(self, "ImportedBus", bus.ref)
 
     def _create_queue(self) -> sqs.Queue:
         """Create the queue with a fixed name, so that scanners in other stacks can requeue events."""
@@ -86,25 +133,7 @@ class ChangeEventPipeline(Construct):
     def _dead_letter_queue(self) -> sqs.IQueue:
         return self._shared.dead_letter_queue
 
-    def _create_rule(self) -> None:
-        # Imported queues stop the CDK from adding grants that are wider than the ones below.
-        target = targets.SqsQueue(
-            sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
-            dead_letter_queue=sqs.Queue.from_queue_arn(self, "Failures", self._dead_letter_queue.queue_arn),
-            max_event_age=cdk.Duration.hours(1),
-            retry_attempts=10,
-        )
-        logical_id = allocate_logical_id(self, "Rule1")
-        rule = events.Rule(
-            self,
-            "Rule1",
-            description="Driftwarden: CloudTrail write events",
-            event_pattern=build_event_pattern(),
-            targets=[target],
-        )
-        override_logical_id(rule, logical_id)
-        for queue in (self.queue, self._dead_letter_queue):
-            queue.add_to_resource_policy(_allow_rule_delivery(queue, rule))
+    def _create_target(self) -> targets.SqsQueue:
         self._shared.key.add_to_resource_policy(
             iam.PolicyStatement(
                 sid="EventsToQueue",
@@ -114,6 +143,27 @@ class ChangeEventPipeline(Construct):
                 conditions={"StringEquals": {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}},
             )
         )
+        # Imported queues stop the CDK from adding grants that are wider than those of `_create_rule`.
+        return targets.SqsQueue(
+            sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
+            dead_letter_queue=sqs.Queue.from_queue_arn(self, "Failures", self._dead_letter_queue.queue_arn),
+            max_event_age=cdk.Duration.hours(1),
+            retry_attempts=10,
+        )
+
+    def _create_rule(self, name: str, bus: events.IEventBus | None = None) -> None:
+        logical_id = allocate_logical_id(self, name)
+        rule = events.Rule(
+            self,
+            name,
+            description="Driftwarden: CloudTrail write events",
+            event_bus=bus,
+            event_pattern=build_event_pattern(),
+            targets=[self._target],
+        )
+        override_logical_id(rule, logical_id)
+        for queue in (self.queue, self._dead_letter_queue):
+            queue.add_to_resource_policy(_allow_rule_delivery(queue, rule))
 
     def _create_watcher(self) -> HandlerFunction:
         text = json.dumps(build_watcher_settings(self._stacks), separators=(",", ":"))
@@ -150,9 +200,11 @@ class ChangeEventPipeline(Construct):
         yield iam.PolicyStatement(
             sid="ReadResourceIndex", actions=["s3:GetObject"], resources=[self._index_arn]
         )
-        yield iam.PolicyStatement(
-            sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
-        )
+        yield _allow_listing(self._shared.reports.bucket_arn, [f"{RESOURCE_INDEXES}*"], "ListResourceIndexes")
+        if self._stacks:
+            yield iam.PolicyStatement(
+                sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
+            )
         yield allow_key_use(self._shared.key.key_arn, "s3", "sqs", write=False, sid="DecryptInput")
 
     def _add_event_source(self) -> None:
@@ -174,6 +226,11 @@ def build_watcher_settings(stacks: Sequence[WatchedStack]) -> dict[str, str]:
 
 def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str]:
     return sorted({watched.revert_role_arn for watched in stacks if watched.revert_role_arn})
+
+
+def _allow_listing(bucket_arn: str, prefixes: list[str], sid: str) -> iam.PolicyStatement:
+    conditions = {"StringLike": {"s3:prefix": prefixes}}
+    return iam.PolicyStatement(sid=sid, actions=["s3:ListBucket"], resources=[bucket_arn], conditions=conditions)
 
 
 def _allow_rule_delivery(queue: sqs.IQueue, rule: events.Rule) -> iam.PolicyStatement:

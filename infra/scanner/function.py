@@ -46,6 +46,7 @@ from infra.iam.scanner import (
     get_nested_stack_arns,
     get_owner_topic_arns,
     get_ownership_arn,
+    get_queue_arn,
     get_report_arns,
     get_stack_id,
     get_state_arns,
@@ -272,17 +273,12 @@ def create_scan_count_metric(**dimensions: str) -> cloudwatch.Metric:
     )
 
 
-def _get_changes_queue_arn(defaults: DeploymentDefaults) -> str:
-    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-    return f"arn:{cdk.Aws.PARTITION}:sqs:{region_account}:{get_changes_queue_name(defaults)}"
-
-
 def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
     return ScannerOutputArns(
         reports=shared.reports.bucket_arn,
         topics=[shared.alerts.topic_arn, *get_owner_topic_arns(shared.defaults)],
         chat=get_chat_topic_arn(shared.defaults),
         dead_letter_queue=shared.dead_letter_queue.queue_arn,
-        changes_queue=_get_changes_queue_arn(shared.defaults),
+        changes_queue=get_queue_arn(get_changes_queue_name(shared.defaults)),
         key=shared.key.key_arn,
     )

@@ -30,9 +30,11 @@ from infra.iam.scanner import (
     ALERT_ACTIONS,
     OWNER_TOPIC_JUSTIFICATION,
     build_owner_topic_environment,
+    get_changes_queue_name,
     get_chat_topic_arn,
     get_event_bus_arn,
     get_owner_topic_arns,
+    get_queue_arn,
 )
 from infra.scanner.monitoring import (
     compute_evaluation_periods,
@@ -41,6 +43,7 @@ from infra.scanner.monitoring import (
     create_missed_scan_alarm,
     create_search_expression,
 )
+from infra.scanner.scan_queue import ScanQueue
 from infra.scanner.schedule import (
     compute_scan_interval,
     create_schedule,
@@ -61,6 +64,7 @@ SCANNER_WRITE_PREFIXES = (
     "running",
     "findings",
     "snapshots",
+    "names",
     "ownership",
     "accounts",
 )
@@ -139,6 +143,8 @@ class FleetInfrastructure(Construct):
         self._grant_reader_access(config)
         if any(SourceKind.CLOUDFORMATION in fleet.kinds for fleet in config.fleets):
             self._configure_cloudformation()
+        if config.event_watched_fleets:
+            self._configure_change_events(config.event_watched_fleets)
         self._suppress_nag_findings()
         self._watched = _list_watched_buckets_and_accounts(config)
         for fleet in config.fleets:
@@ -251,6 +257,18 @@ class FleetInfrastructure(Construct):
         grant_control_read(self._scanner.role, self._shared.control.bucket_arn, ANY_STACK)
         self._reader.add_to_policy(allow_own_environment_reads(self._shared.key.key_arn))
 
+    def _configure_change_events(self, fleets: list[ScheduledFleet]) -> None:
+        name, indexes = get_changes_queue_name(self._shared.defaults), self._get_document_arns("names")
+        self._coordinator.function.add_environment("CHANGES_BUS_ARN", get_event_bus_arn(name))
+        for statement in (
+            iam.PolicyStatement(actions=["s3:GetObject", "s3:PutObject"], resources=indexes),
+            iam.PolicyStatement(actions=["sqs:GetQueueUrl", "sqs:SendMessage"], resources=[get_queue_arn(name)]),
+            allow_key_use(self._shared.key.key_arn, "sqs"),
+        ):
+            self._scanner.role.add_to_policy(statement)
+        concurrency = max(fleet.max_concurrency for fleet in fleets)
+        ScanQueue(self, "Scans", shared=self._shared, scanner=self._scanner, max_concurrency=concurrency)
+
     def _add_fleet(self, fleet: ScheduledFleet) -> None:
         machine = self._create_state_machine(fleet)
         self._create_schedule(fleet, machine)
@@ -343,6 +361,7 @@ class FleetInfrastructure(Construct):
         defaults = self._shared.defaults
         connections = {
             "attribution": fleet.attribution,
+            "changesQueue": get_changes_queue_name(defaults) if fleet.watch_events else None,
             "securityHub": fleet.security_hub,
             "eventBus": fleet.event_bus,
             "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
@@ -355,6 +374,7 @@ class FleetInfrastructure(Construct):
                 "fleet": fleet.discovery_settings,
                 "undeclared": fleet.undeclared,
                 **({"digest": True} if fleet.digest else {}),
+                "intervalMinutes": compute_scan_interval(fleet, defaults),
                 "connections": {name: value for name, value in connections.items() if value},
                 **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
                 **self._watched,

@@ -103,13 +103,14 @@ class DriftwardenStack(DeploymentStack):
         """ARNs imported by the other stacks. These resources must never be replaced."""
         cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
         revertible = [watched for watched in config.stacks if watched.revert]
-        if not revertible and not config.event_watched_stacks:
+        watches_events = any(table.watch_events for table in config.tables)
+        if not revertible and not watches_events:
             return
         shared = add_code_assets(self, self.common)
         gate = ApprovalWorkflow(self, "Gate", stacks=revertible, shared=shared) if revertible else None
         if gate:
             self._add_gate_outputs(gate)
-        if config.event_watched_stacks:
+        if watches_events:
             changes = ChangeEventPipeline(
                 self,
                 "Changes",
@@ -122,6 +123,8 @@ class DriftwardenStack(DeploymentStack):
                 "CloudFormation names scanners after their stacks; the pattern covers only those.",
                 self._scanner_arn_pattern,
             )
+            if config.event_watched_fleets:
+                changes.add_fleets(config.event_watched_fleets)
             if gate and gate.revert_role_arn:
                 changes.ignore_revert_roles([gate.revert_role_arn])
 
