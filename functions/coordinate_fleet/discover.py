@@ -12,6 +12,7 @@ from typing import Any, Final
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.notification import build_inventory_notification
 from coordinate_fleet.precedence import Precedence
+from coordinate_fleet.schedule import find_skipped_stacks
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SourceKind, StackId
@@ -28,15 +29,16 @@ from driftwarden.fleet.sources import StateSource, build_fleet_sources
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.reports.storage.conditional import get_versioned
 from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, encode_segment
+from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path, encode_segment
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.change_events.delivery import find_delivery_problems
 from runtime.function import logger, redactor, report_missing_subscriber
 
 _MAX_WORKERS: Final = 16
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """Write one scan event per stack to S3, and report removed stacks and unreadable sources.
+    """Write a scan event for each stack that is due to S3, and report removed stacks and unreadable sources.
 
     Returns:
         `found`, the number of scans, and the `bucket` and key (`regions`) of the list of regions.
@@ -52,14 +54,16 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     members = [
         m for m in previous.members if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)
     ]
+    bus_arn = environment.changes_bus_arn if event.watches_events else ""
     changes = refresh_inventory(
         name,
         resolve_sources(event, environment),
-        partial(_list_stacks, precedence, {(member.role_arn, member.source) for member in members}),
+        partial(_list_stacks, precedence, {(member.role_arn, member.source) for member in members}, bus_arn),
         previous.model_copy(update={"members": members}),
         redact=redactor.sanitize_text,
     )
-    regions_key = _write_scan_events(bucket, event, changes)
+    skipped = _prepare_change_events(bucket, event, environment, changes) if event.watches_events else set()
+    regions_key = _write_scan_events(bucket, event, changes, skipped)
     inventory = changes.inventory
     with report_missing_subscriber(environment.deployment):
         if changes.needs_notification or corruption:
@@ -69,7 +73,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     # Saved last, so that a failed notification is sent again by the next run.
     bucket.put(build_fleet_key(name, "inventory.json"), inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
-    found = len(changes.destroyed) + len(changes.discovered)
+    found = len(changes.destroyed) + len(changes.discovered) - len(skipped)
     return {"found": found, "bucket": bucket.name, "regions": regions_key}
 
 
@@ -99,7 +103,7 @@ def _build_precedence(event: FleetEvent, environment: FleetEnvironment) -> Prece
 
 
 def _list_stacks(
-    precedence: Precedence, in_use: set[tuple[str, SourceKind]], source: StateSource
+    precedence: Precedence, in_use: set[tuple[str, SourceKind]], bus_arn: str, source: StateSource
 ) -> StackListing:
     """List the stacks that this fleet scans. `in_use` has the roles and sources of its known stacks."""
     if (source.role_arn, source.kind) in in_use:
@@ -108,10 +112,29 @@ def _list_stacks(
     clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", source.fleet))
     listing, account = list_source_stacks(source, clients), str(source.role_arn).split(":")[4]
     skips = partial(precedence.skips, bucket=source.state_bucket, prefix=source.state_prefix)
-    return replace(listing, refs=[ref for ref in listing.refs if not skips(StackId.from_ref(ref, account))])
+    refs = [ref for ref in listing.refs if not skips(StackId.from_ref(ref, account))]
+    regions = {ref.region for ref in refs if bus_arn and ref.region and source.includes(ref)}
+    problems = find_delivery_problems(clients, regions, bus_arn)
+    return replace(
+        listing, refs=refs, event_problems={k: redactor.sanitize_text(v) for k, v in problems.items()}
+    )
 
 
-def _write_scan_events(bucket: ReportBucket, event: FleetEvent, changes: InventoryChanges) -> str:
+def _prepare_change_events(
+    bucket: ReportBucket, event: FleetEvent, environment: FleetEnvironment, changes: InventoryChanges
+) -> set[StackId]:
+    """Tell the change event function how to scan each stack, and return the stacks that this run skips."""
+    name = str(event.fleet["name"])
+    scans = [_build_scan_event(m, event) | {"allowDestroyed": True} for m in changes.inventory.members]
+    bucket.put(build_fleet_key(name, "scans.json"), dumps(scans))
+    skipped = find_skipped_stacks(event, environment, bucket, changes.discovered)
+    bucket.put(build_run_key(name, event.run, "skipped.json"), dumps([*map(build_stack_path, skipped)]))
+    return skipped
+
+
+def _write_scan_events(
+    bucket: ReportBucket, event: FleetEvent, changes: InventoryChanges, skipped: set[StackId]
+) -> str:
     """Write a file of scan events for each account and region, and return the key of their list.
 
     Each line of the list has the `bucket`, the file's `key`, the prefix for the `results`, and the number of
@@ -136,7 +159,7 @@ def _write_scan_events(bucket: ReportBucket, event: FleetEvent, changes: Invento
             "toleratedFailures": math.ceil(len(members) * event.tolerated_failure_percentage / 100),
         }
 
-    groups = group_by_region(members)
+    groups = group_by_region(member for member in members if member.stack_id not in skipped)
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         return _put_lines(bucket, build_key("regions.jsonl"), pool.map(write_region, groups, groups.values()))
 
@@ -158,6 +181,7 @@ def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
         **({"stateBucket": member.state_bucket} if member.state_bucket else {}),
         **({"owner": member.owner} if member.owner else {}),
         **({"ownerTag": event.owner_tag} if event.owner_tag else {}),
+        **({"hasEvents": True} if member.has_events else {}),
         **({"digest": True} if event.digest else {}),
         **({"connections": event.connections} if event.connections else {}),
     }

@@ -25,6 +25,7 @@ class FleetEnvironment(FunctionEnvironment):
     heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
     reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
+    changes_bus_arn: str = Field(alias="CHANGES_BUS_ARN", default="")
     own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
 
 
@@ -39,6 +40,7 @@ class FleetEvent(BaseModel):
         listed_stacks: The stacks that have their own scanner. See `Precedence`.
         preceding_fleets: The tables of the fleets that take precedence over this one.
         connections: Integration settings that are passed to the scanner.
+        interval_minutes: Longest time between two scheduled runs.
         watched_buckets: State buckets in the entire configuration, not only this fleet.
         watched_accounts: Account ids in the entire configuration.
     """
@@ -56,10 +58,16 @@ class FleetEvent(BaseModel):
     undeclared: UndeclaredMode
     owner_tag: str | None = None
     connections: dict[str, Any] = {}
+    interval_minutes: int = 60
     digest: bool = False
     tolerated_failure_percentage: int = 100
     watched_buckets: frozenset[str] = frozenset()
     watched_accounts: frozenset[str] = frozenset()
+
+    @property
+    def watches_events(self) -> bool:
+        """Whether the fleet has `watch_events`."""
+        return "changesQueue" in self.connections
 
 
 def parse_event(raw: object) -> FleetEvent:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
@@ -25,7 +26,7 @@ from driftwarden.fleet.report import (
     build_fleet_report,
     build_unscanned_row,
 )
-from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
@@ -46,9 +47,13 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     )
     name = str(event.fleet["name"])
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
+    stored = bucket.get(build_run_key(name, event.run, "skipped.json")) if event.watches_events else None
+    skipped = frozenset(json.loads(stored[0]) if stored else ())
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         rows = list(
-            pool.map(partial(_load_row, bucket, parse_timestamp(event.started), now), inventory.members)
+            pool.map(
+                partial(_load_row, bucket, parse_timestamp(event.started), now, skipped), inventory.members
+            )
         )
     uncovered = list(_find_unwatched(event, environment))
     report = build_fleet_report(
@@ -96,12 +101,16 @@ def _find_unwatched(
             yield from find_unwatched_accounts(clients, event.watched_accounts)
 
 
-def _load_row(bucket: ReportBucket, started: datetime, now: datetime, member: FleetMember) -> StackRow:
-    """Load a stack's row, and flag it if its latest report predates this run."""
+def _load_row(
+    bucket: ReportBucket, started: datetime, now: datetime, skipped: frozenset[str], member: FleetMember
+) -> StackRow:
+    """Load a stack's row, and flag it if its latest report predates this run, which should have scanned it."""
     row, last = load_stack_row(bucket, member.stack_id, now, member.owner)
     if last is None and not row.problem:
         return build_unscanned_row(member.stack_id, "The stack has no scan report yet.", owner=member.owner)
     if last is None or row.problem or parse_timestamp(last.started_at) >= started:
+        return row
+    if build_stack_path(member.stack_id) in skipped:
         return row
     problem = f"The last run did not scan this stack; the result is from {last.finished_at}."
     return row.model_copy(update={"problem": problem})

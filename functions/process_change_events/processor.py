@@ -24,9 +24,13 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     """Process one SQS batch. Raises PublishError if loading an index or starting a scan fails."""
     account = environment.reports_bucket_owner
     messages = list(parse_message_bodies(event))
-    router = StackRouter(ReportBucket(get_default_clients(), environment.reports_bucket, owner=account), environment)
+    router = StackRouter(
+        ReportBucket(get_default_clients(), environment.reports_bucket, owner=account), environment
+    )
     indexes = router.load_indexes(list_regions(messages, account))
-    principals = KnownPrincipals(deployers=environment.deployers, revert_roles=frozenset(environment.own_roles))
+    principals = KnownPrincipals(
+        deployers=environment.deployers, revert_roles=frozenset(environment.own_roles)
+    )
     started, errors = 0, []
     for request in build_rescan_requests(messages, indexes, principals, account):
         for scan in request.build_events(router.get_scan_event(request.index.stack_id) or {}):

@@ -55,7 +55,7 @@ class ScanEvent(BaseModel):
         allow_destroyed: If the state is gone, close the findings instead of failing. Set for stacks that were
             discovered, not listed in the configuration.
         scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
-        expects_events: Report edits for which no change event arrived.
+        has_events: A fleet found that the stack's change events arrive, so it scans the stack only daily.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
     """
@@ -76,7 +76,7 @@ class ScanEvent(BaseModel):
     nested: bool = True
     allow_destroyed: bool = False
     scheduled_time: str | None = None
-    expects_events: bool = False
+    has_events: bool = False
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
 

@@ -40,7 +40,9 @@ def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnv
     return response
 
 
-def _scan_message(batch: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
+def _scan_message(
+    batch: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment
+) -> dict[str, Any]:
     """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
     (record,) = batch["Records"]
     event = json.loads(record["body"])

@@ -261,8 +261,7 @@ class ScanRunner:
         if self._attributor:
             self._inputs = ScanInputs(
                 next_scan_within=timedelta(minutes=minutes),
-                indexed_revision=self._indexed_revision,
-                expects_events=event.expects_events,
+                indexed_revision=self._indexed_revision if event.has_events else "",
                 records=self._attributor.state.records,
                 other_stacks=self._attributor.state.other_stacks,
                 rules=scanned.rules,

@@ -24,7 +24,11 @@ from infra.iam.scanner import (
     get_security_hub_product_arn,
 )
 
-_TRAIL_ACTIONS: Final = ["cloudtrail:DescribeTrails", "cloudtrail:GetEventSelectors", "cloudtrail:GetTrailStatus"]
+_TRAIL_ACTIONS: Final = [
+    "cloudtrail:DescribeTrails",
+    "cloudtrail:GetEventSelectors",
+    "cloudtrail:GetTrailStatus",
+]
 _STATE_JUSTIFICATIONS: Final = {
     "CheckTrails": "The trails are not known in advance, and can belong to the management account.",
     "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",

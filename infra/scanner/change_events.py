@@ -75,7 +75,10 @@ class ChangeEventPipeline(Construct):
         names, queue = [fleet.name for fleet in fleets], get_scan_queue_name(self._shared.defaults)
         self.watcher.function.add_environment("WATCHED_FLEETS", json.dumps(names))
         self.watcher.function.add_environment("SCAN_QUEUE", queue)
-        bucket, keys = self._shared.reports.bucket_arn, [build_fleet_key(name, "scans.json") for name in names]
+        bucket, keys = (
+            self._shared.reports.bucket_arn,
+            [build_fleet_key(name, "scans.json") for name in names],
+        )
         for statement in (
             _allow_listing(bucket, keys, "ListFleetScans"),
             iam.PolicyStatement(
@@ -230,12 +233,13 @@ def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str
 
 def _allow_listing(bucket_arn: str, prefixes: list[str], sid: str) -> iam.PolicyStatement:
     conditions = {"StringLike": {"s3:prefix": prefixes}}
-    return iam.PolicyStatement(sid=sid, actions=["s3:ListBucket"], resources=[bucket_arn], conditions=conditions)
+    return iam.PolicyStatement(
+        sid=sid, actions=["s3:ListBucket"], resources=[bucket_arn], conditions=conditions
+    )
 
 
 def _allow_rule_delivery(queue: sqs.IQueue, rule: events.Rule) -> iam.PolicyStatement:
     return iam.PolicyStatement(
-        sid="Events",
         principals=[iam.ServicePrincipal("events.amazonaws.com")],
         actions=["sqs:SendMessage"],
         resources=[queue.queue_arn],

@@ -20,7 +20,7 @@ from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import has_own_name
-from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.models import WatchedStack
 from infra.config.reminders import build_reminder_environment
 from infra.iam.assets import grant_stack_asset_reads
 from infra.iam.cloudformation import ALL_STACKS_ARN, allow_own_environment_reads, grant_control_read

@@ -262,7 +262,9 @@ class FleetInfrastructure(Construct):
         self._coordinator.function.add_environment("CHANGES_BUS_ARN", get_event_bus_arn(name))
         for statement in (
             iam.PolicyStatement(actions=["s3:GetObject", "s3:PutObject"], resources=indexes),
-            iam.PolicyStatement(actions=["sqs:GetQueueUrl", "sqs:SendMessage"], resources=[get_queue_arn(name)]),
+            iam.PolicyStatement(
+                actions=["sqs:GetQueueUrl", "sqs:SendMessage"], resources=[get_queue_arn(name)]
+            ),
             allow_key_use(self._shared.key.key_arn, "sqs"),
         ):
             self._scanner.role.add_to_policy(statement)

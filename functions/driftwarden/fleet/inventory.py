@@ -24,7 +24,12 @@ StackLister: TypeAlias = Callable[[StateSource], StackListing]
 
 
 class FleetMember(ExtensibleModel):
-    """A stack in a fleet and the location of its state."""
+    """A stack in a fleet and the location of its state.
+
+    Attributes:
+        revision: Changes with every deployment; empty if unknown.
+        event_problem: Why its change events may not arrive, or "". None if the fleet does not use them.
+    """
 
     key_fields = ("account", "region", "stack", "source")
 
@@ -36,6 +41,13 @@ class FleetMember(ExtensibleModel):
     state_bucket: str | None = None
     state_prefix: str
     owner: str = ""
+    revision: str = ""
+    event_problem: str | None = None
+
+    @property
+    def has_events(self) -> bool:
+        """Whether an edit of the stack starts a scan."""
+        return self.event_problem == ""
 
     @property
     def stack_id(self) -> StackId:
@@ -193,7 +205,7 @@ def _list_source(
         listing = StackListing((), [str(error)])
     refs = [ref for ref in listing.refs if source.includes(ref)]
     return _SourceListing(
-        members=tuple(_build_member(source, ref) for ref in refs if ref.region),
+        members=tuple(_build_member(source, ref, listing) for ref in refs if ref.region),
         failures=(
             *(DiscoveryFailure(source=str(source), reason=redact(error)) for error in listing.errors),
             *(_build_missing_region_failure(source, ref) for ref in refs if not ref.region),
@@ -206,7 +218,7 @@ def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | 
     return source.kind, source.role_arn, source.state_bucket, source.state_prefix
 
 
-def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
+def _build_member(source: StateSource, ref: StackRef, listing: StackListing) -> FleetMember:
     role = source.role_arn or ""
     return FleetMember(
         account=role.split(":")[4],
@@ -217,6 +229,8 @@ def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
         state_bucket=source.state_bucket,
         state_prefix=source.state_prefix,
         owner=source.get_owner(ref.name),
+        revision=listing.revisions.get(ref.region, {}).get(ref.name, ""),
+        event_problem=listing.event_problems.get(ref.region),
     )
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import partial
 from typing import Final
@@ -17,16 +17,24 @@ from driftwarden.fleet.sources import StateSource
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.scan.sources import open_source
 from driftwarden.state.selection import is_pattern
+from driftwarden.state.source import StackSource
 
 _MAX_CONCURRENT_REGIONS: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
 class StackListing:
-    """The stacks that were found. With `errors`, there may be more."""
+    """The stacks that were found. With `errors`, there may be more.
+
+    Attributes:
+        revisions: The revision of each stack, by region and name.
+        event_problems: Why a region's change events may not arrive, or "". Only for regions that were checked.
+    """
 
     refs: Sequence[StackRef]
     errors: Sequence[str] = ()
+    revisions: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    event_problems: Mapping[str, str] = field(default_factory=dict)
 
 
 def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
@@ -42,7 +50,7 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
             source.kind, clients, state_bucket=source.state_bucket, state_prefix=source.state_prefix
         )
         try:
-            return StackListing(store.list_stacks())
+            return _list_store(store)
         except StateBucketNotFound:
             if source.is_required or source.state_bucket:
                 raise
@@ -52,13 +60,22 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
     return StackListing(
         sorted(ref for listing in listings for ref in listing.refs),
         [error for listing in listings for error in listing.errors],
+        {region: found for listing in listings for region, found in listing.revisions.items()},
     )
+
+
+def _list_store(store: StackSource) -> StackListing:
+    stacks = store.list_revisions()
+    revisions: dict[str, dict[str, str]] = {}
+    for ref, revision in stacks.items():
+        revisions.setdefault(ref.region, {})[ref.name] = revision
+    return StackListing(tuple(stacks), revisions=revisions)
 
 
 def _list_region(clients: Clients, region: str) -> StackListing:
     store = open_source(SourceKind.CLOUDFORMATION, clients, regions=[region])
     try:
-        return StackListing(store.list_stacks(), store.warnings)
+        return replace(_list_store(store), errors=store.warnings)
     except StateError as error:
         return StackListing((), [f"{error} To skip the region, set `regions`."])
 

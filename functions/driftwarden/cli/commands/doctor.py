@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
@@ -29,9 +29,11 @@ from driftwarden.fleet.deployment import (
     find_deployment,
 )
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
 from driftwarden.reports.storage.keys import LATEST
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.resources.schema import get_schema_date
+from driftwarden.scan.change_events.delivery import find_write_trail
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 
@@ -41,6 +43,10 @@ _DENIAL: Final = re.compile(
 _STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
 _MISSING_STACK_FIX: Final = (
     "Correct or remove the [[stacks]] table (check its `source`), then run `make deploy`."
+)
+_CHANGE_EVENTS_FIX: Final = (
+    "Set up the trail, the forwarding rule and the current reader role (see docs/fleet.md), "
+    "or set watch_events = false."
 )
 _UNWATCHED: Final = "stacks not watched"
 _MAX_LISTED_DENIALS: Final = 3
@@ -197,7 +203,16 @@ def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Che
         yield Check(
             "warn", name, "It has no stacks.", "Check `source`, `include`, `regions` and `state_prefix`."
         )
-    yield from _check_scans(deployment, {member.stack_id: fleet for member in inventory.members})
+    for account, problem in sorted(
+        {(m.account, m.event_problem) for m in inventory.members if m.event_problem}
+    ):
+        message = f"Stacks of account {account} are scanned in every run instead of daily. {problem}"
+        yield Check("warn", f"change events of {name}", message, _CHANGE_EVENTS_FIX)
+    minutes = max(fleet.interval_minutes, FULL_SCAN_INTERVAL // timedelta(minutes=1))
+    daily = fleet.model_copy(update={"interval_minutes": minutes})
+    yield from _check_scans(
+        deployment, {m.stack_id: daily if m.has_events else fleet for m in inventory.members}
+    )
 
 
 def _check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
@@ -266,9 +281,8 @@ def _check_event_history(clients: Clients) -> Iterator[Check]:
 
 def _check_trail(clients: Clients, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
     name = "CloudTrail trail"
-    trails = clients.retrying_client("cloudtrail").describe_trails(includeShadowTrails=True)["trailList"]
-    if active := next((trail for trail in trails if _logs_write_events(clients, trail)), None):
-        yield Check("ok", name, f"{active['Name']} logs write management events in {clients.region}.")
+    if trail := find_write_trail(clients, clients.region):
+        yield Check("ok", name, f"{trail} logs write management events in {clients.region}.")
     else:
         message = f"No trail logs write management events in {clients.region}."
         yield Check("fail", name, message, "Create or start such a trail, or remove watch_events.")
@@ -276,18 +290,3 @@ def _check_trail(clients: Clients, scanners: Sequence[StackScanTarget]) -> Itera
     for account, region in sorted(locations - {(clients.account_id, clients.region)}):
         fix = f"Make sure that a trail and a rule there forward them to the default bus in {clients.region}."
         yield Check("warn", name, f"Events from {region} of account {account} were not checked.", fix)
-
-
-def _logs_write_events(clients: Clients, trail: Mapping[str, Any]) -> bool:
-    client = clients.retrying_client("cloudtrail", trail.get("HomeRegion"))
-    if not client.get_trail_status(Name=trail["TrailARN"])["IsLogging"]:
-        return False
-    response = client.get_event_selectors(TrailName=trail["TrailARN"])
-    for advanced in response.get("AdvancedEventSelectors", []):
-        fields = {field["Field"]: field.get("Equals", []) for field in advanced["FieldSelectors"]}
-        if "Management" in fields.get("eventCategory", []) and fields.get("readOnly") != ["true"]:
-            return True
-    return any(
-        selector.get("IncludeManagementEvents", True) and selector.get("ReadWriteType") != "ReadOnly"
-        for selector in response.get("EventSelectors", [])
-    )

@@ -55,8 +55,7 @@ class ScanInputs:
         ignores_undeclared: Whether the `undeclared` setting is `ignore`.
         lacks_acceptances: Whether the accepted values could not be loaded.
         next_scan_within: The longest time until the next scan.
-        indexed_revision: The stack's revision, if this scan saved its resource index for change events.
-        expects_events: Whether every edit since the last full scan should have caused a partial scan.
+        indexed_revision: The stack's revision, if change events replace its scheduled scans from now on.
         read_live_value: Reads the redacted value at a logical id and path again, or returns UNKNOWN.
     """
 
@@ -67,7 +66,6 @@ class ScanInputs:
     lacks_acceptances: bool = False
     next_scan_within: timedelta = timedelta()
     indexed_revision: str = ""
-    expects_events: bool = False
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
     read_live_value: Callable[[str, Path], Any] = lambda _logical_id, _path: UNKNOWN

@@ -217,7 +217,7 @@ class FindingHistory(VersionedModel):
         coverage: The declared paths that were and were not compared, by logical id (see `coverage.py`).
         coverage_release: The release that recorded `coverage`.
         settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.
-        revision: The stack's revision in the last full scan, if change events can be matched to it.
+        revision: The stack's revision in the last full scan, if its change events arrived then.
         expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
         unreported_edits: When a full scan found an edit whose event has not arrived, by logical id.
     """

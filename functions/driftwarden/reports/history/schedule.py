@@ -72,7 +72,7 @@ def _list_edits(before: FindingHistory, after: FindingHistory, evidence: ScanEvi
     """List the resources with new drift that nothing but an edit since the last full scan explains."""
     document, inputs = evidence.document, evidence.inputs
     if (
-        not inputs.expects_events
+        not before.revision
         or document.during_deployment
         or (before.revision, before.rules) != (inputs.indexed_revision, after.rules)
         or before.coverage_release != after.coverage_release

@@ -6,25 +6,31 @@ events delivered via AWS CloudTrail").
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from functools import cache, partial
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
-from driftwarden.core.errors import ConfigurationError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.scan.attribution.events import get_event_region
 
 FORWARDING_RULE: Final = "driftwarden-forward"
 
 
-def find_delivery_problem(clients: Clients, region: str, bus_arn: str) -> str:
-    """Return why a region's events may not reach the deployment's event bus, or an empty string.
+def find_delivery_problems(clients: Clients, regions: Iterable[str], bus_arn: str) -> dict[str, str]:
+    """Return why the events of each region's stacks may not reach the deployment, or an empty string.
 
     Args:
         clients: Clients for the watched account.
-        region: The watched region.
-        bus_arn: The bus. Its own account and region need no forwarding rule.
+        regions: The regions of its stacks. Each also depends on the region that logs IAM's events.
+        bus_arn: The deployment's event bus. Its own account and region need no forwarding rule.
     """
+    check = cache(partial(_check_region, clients, bus_arn))
+    return {region: check(region) or check(get_event_region("AWS::IAM::Role", region)) for region in regions}
+
+
+def _check_region(clients: Clients, bus_arn: str, region: str) -> str:
     try:
         if not find_write_trail(clients, region):
             return f"No trail logs write management events in {region}."
@@ -33,8 +39,6 @@ def find_delivery_problem(clients: Clients, region: str, bus_arn: str) -> str:
             return f"No enabled rule {FORWARDING_RULE} in {region} sends events to {bus_arn}."
     except AWS_ERRORS as error:
         return f"The trails and rules of {region} could not be checked ({format_aws_error(error)})."
-    except ConfigurationError as error:
-        return str(error)
     return ""
 
 
