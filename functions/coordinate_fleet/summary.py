@@ -104,7 +104,7 @@ def _find_unwatched(
 def _load_row(
     bucket: ReportBucket, started: datetime, now: datetime, skipped: frozenset[str], member: FleetMember
 ) -> StackRow:
-    """Load a stack's row, and flag it if its latest report predates this run, which should have scanned it."""
+    """Load a stack's row, and flag it if it was due but its latest report predates this run."""
     row, last = load_stack_row(bucket, member.stack_id, now, member.owner)
     if last is None and not row.problem:
         return build_unscanned_row(member.stack_id, "The stack has no scan report yet.", owner=member.owner)

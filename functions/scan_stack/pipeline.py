@@ -24,6 +24,7 @@ from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from driftwarden.state.source import StackSource
+from runtime.function import ScannerEnvironment
 from runtime.nested_stacks import find_nested_stacks
 from runtime.scan_event import ScanEvent
 from scan_stack.nested import is_declared_by_parent
@@ -49,8 +50,7 @@ def run_scan(
     default_clients: Clients,
     nested: list[StackRef],
     deadline: float = math.inf,
-    control_bucket: str | None = None,
-    reports_bucket: str | None = None,
+    environment: ScannerEnvironment | None = None,
     before_reads: Callable[[StackState], None] = lambda _: None,
 ) -> CompletedScan | SkippedScan:
     """Compare the requested resources with the recorded state and the snapshot.
@@ -67,15 +67,14 @@ def run_scan(
         ConfigurationError: The credentials or the role do not work.
     """
     state_clients = create_state_clients(event, default_clients)
-    storage = (
-        IndexStorage(default_clients, reports_bucket, state_clients.account_id) if reports_bucket else None
-    )
+    bucket = environment.reports_bucket if environment else None
+    storage = IndexStorage(default_clients, bucket, state_clients.account_id) if bucket else None
     store = open_source(
         event.ref.source,
         state_clients,
         state_bucket=event.state_bucket,
         state_prefix=event.state_prefix or DEFAULT_PREFIX,
-        control_bucket=control_bucket,
+        control_bucket=environment.control_bucket if environment else None,
         control_clients=default_clients,
         ownership=OwnershipOptions(storage=storage, timeout=FUNCTION_TIMEOUT),
         # No deadline: the stack is checked for a deployment after the reads have ended.

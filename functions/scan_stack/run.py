@@ -231,8 +231,7 @@ class ScanRunner:
                 self._clients,
                 self.nested,
                 self._read_deadline,
-                self._environment.control_bucket,
-                self._environment.reports_bucket,
+                self._environment,
                 self._save_resource_index,
             )
             if isinstance(scanned, SkippedScan):

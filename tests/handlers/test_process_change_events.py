@@ -13,7 +13,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-import process_change_events.processor
+import process_change_events.routing
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
@@ -95,7 +95,7 @@ class ChangeEventHarness:
 
 @pytest.fixture
 def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
-    monkeypatch.setattr(process_change_events.processor, "_index_cache", {})
+    monkeypatch.setattr(process_change_events.routing, "_cache", {})
     changes = ChangeEventHarness(harness, monkeypatch)
     changes.watch("Shop")
     return changes
@@ -253,7 +253,7 @@ def test_deleted_scanner_does_not_fail_batch(changes: ChangeEventHarness) -> Non
 def test_bucket_failure_fails_batch(changes: ChangeEventHarness) -> None:
     changes.harness.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
     changes.harness.s3.delete_bucket(Bucket="reports")
-    with pytest.raises(DriftwardenError, match="GetObject"):
+    with pytest.raises(DriftwardenError, match="ListObjectsV2"):
         changes.send(make_write_event())
 
 
@@ -293,8 +293,5 @@ def test_invalid_message_is_logged_without_its_body(
 def test_write_to_a_nested_stack_starts_its_scan(changes: ChangeEventHarness) -> None:
     changes.watch("Shop~Data")
     changes.watch("Shop", queues=())
-    key = f"names/{ACCOUNT}/us-east-1/Shop.json"
-    index = changes.harness.report(key) | {"nested": ["Shop~Data"]}
-    changes.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(index))
     changes.send(make_write_event())
     assert [(scan["stack"], scan["undeclared"]) for _, scan in changes.started] == [("Shop~Data", "report")]

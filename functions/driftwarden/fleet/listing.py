@@ -28,7 +28,7 @@ class StackListing:
 
     Attributes:
         revisions: The revision of each stack, by region and name.
-        event_problems: Why a region's change events may not arrive, or "". Only for regions that were checked.
+        event_problems: Why a region's change events may not arrive, or "". Only for checked regions.
     """
 
     refs: Sequence[StackRef]

@@ -34,8 +34,8 @@ _ADVICE_BY_NOTICE: Final = {
     "declaration that covers it; for an accepted value, restore it in AWS and accept that.",
     "coverageLost": "Confirm that the change to the stack, or to the values that it refers to, was intended. "
     "Check what is no longer compared by hand.",
-    "eventMissed": "If a person or tool made the edit, check the region's trail and the rule that forwards its "
-    "events. Changes that AWS makes itself can have no event.",
+    "eventMissed": "If a person or tool made the edit, check the region's trail and the rule that forwards "
+    "its events. Changes that AWS makes itself can have no event.",
     "outdatedObject": "An outdated object is expected once after an upgrade, and needs no action.",
     "corruptObject": "Find out what wrote the corrupt object, using the bucket's versions and access logs.",
     "revertIneffective": "Check whether AWS is still updating the resource. If not, it ignored or undid the "

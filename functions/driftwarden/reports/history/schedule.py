@@ -44,7 +44,7 @@ def is_scan_due(history: FindingHistory, revision: str, now: str, reminders: Rem
 
 
 def track_schedule(before: FindingHistory, after: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
-    """Return `after` with the fields that `is_scan_due` reads, and a notice for each edit without an event."""
+    """Return `after` with the fields that `is_scan_due` reads, and notices of edits without an event."""
     document, inputs = evidence.document, evidence.inputs
     now, waiting = document.finished_at, before.unreported_edits
     if not (before.revision or inputs.indexed_revision or waiting):
