@@ -436,7 +436,7 @@ def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: 
     def refuses(_: StateStore) -> Any:
         raise StateBucketError(f"denied to {SECRET}")
 
-    monkeypatch.setattr(StateStore, "list_stacks", refuses)
+    monkeypatch.setattr(StateStore, "list_revisions", refuses)
     fleet.run_step("discover")
     fleet.run_step("summarize")
     harness = fleet.harness

@@ -118,7 +118,7 @@ def test_scanner_reads_only_through_reader_role(fleets: SynthesizedApp) -> None:
     assert [READER in item["Resource"] for item in assumed] == [True]
     written = json.dumps([statement["Action"] for statement in statements])
     services = set(re.findall(r'"([a-z0-9]+):', written))
-    assert services <= {"sts", "s3", "kms", "sns", "logs", "xray", "lambda", "events"}
+    assert services <= {"sts", "s3", "kms", "sns", "logs", "xray", "lambda", "events", "sqs"}
     assert [statement["Resource"] for statement in statements if statement["Action"] == "events:PutEvents"]
 
 

@@ -1,0 +1,75 @@
+"""When a stack with change events is due for a full scan."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.history.model import (
+    COVERAGE_GAP_ID,
+    SCAN_FAILURE_ID,
+    AlertedStatus,
+    FindingHistory,
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.reports.history.schedule import is_scan_due
+
+EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"
+ALERTED = TrackedFinding(
+    key="k",
+    logical_id="Queue",
+    type="AWS::SQS::Queue",
+    level=SeverityLevel.HIGH,
+    digest="a",
+    state=FindingState.PERSISTING,
+    first_seen=EARLIER,
+    last_seen=SCANNED,
+    since=EARLIER,
+    last_alerted=EARLIER,
+    alerted=AlertedStatus(level=SeverityLevel.HIGH, digest="a"),
+)
+GAP = replace(ALERTED, logical_id=COVERAGE_GAP_ID, type="")
+CASES: dict[str, tuple[dict[str, Any], bool]] = {
+    "alerted finding": ({"findings": [ALERTED]}, False),
+    "reminder": ({"findings": [replace(ALERTED, last_alerted="2026-03-01T00:00:00Z")]}, True),
+    "held alert": (
+        {"findings": [replace(ALERTED, alerted=None, awaits_deployment=True, first_seen=SCANNED)]},
+        True,
+    ),
+    "failed scan": ({"findings": [replace(GAP, logical_id=SCAN_FAILURE_ID)]}, True),
+    "new gap": ({"findings": [replace(GAP, since=SCANNED)]}, True),
+    "lasting gap": ({"findings": [GAP]}, False),
+    "expired acceptance": ({"expires_on": "2026-03-01"}, True),
+    "last day of an acceptance": ({"expires_on": "2026-03-02"}, False),
+    "failing sink": ({"failing_sinks": {"eventBus": SCANNED}}, True),
+    "event in flight": ({"unreported_edits": {"Queue": SCANNED}}, False),
+    "deployment": ({"revision": "old"}, True),
+}
+
+
+def build_history(stack: str = "Shop", **fields: Any) -> FindingHistory:
+    defaults = {"stack": stack, "region": "us-east-1", "revision": "r", "scanned_at": SCANNED}
+    return FindingHistory.model_construct(**(defaults | fields))
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_scan_is_due_only_for_a_reason(case: str) -> None:
+    fields, is_due = CASES[case]
+    assert is_scan_due(build_history(**fields), "r", NOW, {}) is is_due
+
+
+def test_unknown_revision_is_always_due() -> None:
+    assert is_scan_due(build_history(revision=""), "", NOW, {})
+
+
+def test_daily_scans_are_spread_over_the_day() -> None:
+    hours = [f"2026-03-02T{hour:02}:59:00Z" for hour in range(24)]
+    histories = [build_history(f"Stack{number}") for number in range(480)]
+    first = Counter(next(now for now in hours if is_scan_due(history, "r", now, {})) for history in histories)
+    assert len(first) == 24
+    assert max(first.values()) < 40
