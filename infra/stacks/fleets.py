@@ -376,7 +376,7 @@ class FleetInfrastructure(Construct):
                 "fleet": fleet.discovery_settings,
                 "undeclared": fleet.undeclared,
                 **({"digest": True} if fleet.digest else {}),
-                "intervalMinutes": compute_scan_interval(fleet, defaults),
+                "intervalMinutes": compute_scan_interval(fleet),
                 "connections": {name: value for name, value in connections.items() if value},
                 **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
                 **self._watched,

@@ -229,3 +229,24 @@ def test_discovery_settings_exclude_scheduling_settings(write_config: ConfigWrit
 def test_every_setting_reaches_the_definition() -> None:
     states: dict[str, Any] = build_fleet_definition(PROPS)["States"]
     assert states["Discover"]["Parameters"]["Payload"]["fleet"] == {"name": "shops"}
+
+
+def test_forwarded_events_reach_the_scanner_one_at_a_time(fleets: SynthesizedApp) -> None:
+    (bus,) = fleets.find_resources("AWS::Events::EventBus").values()
+    (statement,) = bus["Policy"]["Statement"]
+    assert statement["Condition"]["StringEquals"] == {"aws:PrincipalAccount": ["444455556666"]}
+    own, forwarded = sorted(fleets.find_resources("AWS::Events::Rule").values(), key=len)
+    assert "EventBusName" in forwarded
+    assert forwarded["EventPattern"] == own["EventPattern"]
+    queues = {queue.get("QueueName"): queue for queue in fleets.find_resources("AWS::SQS::Queue").values()}
+    assert queues["Driftwarden-scans.fifo"]["FifoQueue"]
+    assert queues["Driftwarden-scans.fifo"]["VisibilityTimeout"] > 900
+    mappings = fleets.find_resources("AWS::Lambda::EventSourceMapping")
+    assert [mapping["BatchSize"] for name, mapping in mappings.items() if name.startswith("Scans")] == [1]
+
+
+def test_scanner_cannot_choose_what_change_events_start(fleets: SynthesizedApp) -> None:
+    assert "lambda:InvokeFunction" not in collect_actions(fleets.get_allow_statements("ChangesWatcher"))
+    for statement in fleets.get_allow_statements("Scanner"):
+        assert "/fleets/" not in json.dumps(statement)
+        assert "sqs:SendMessage" not in statement["Action"] or "-changes" in json.dumps(statement)

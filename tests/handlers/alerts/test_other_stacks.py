@@ -54,7 +54,7 @@ def test_new_finding_is_held_until_the_deployment_ends_or_for_an_hour(
 
 
 @pytest.mark.parametrize(
-    ("interval", "has_queue", "hours"), [(114, False, 0), (30, False, 0.5), (1440, True, 55 / 60)]
+    ("interval", "has_queue", "hours"), [(114, False, 0), (30, False, 0.5), (1440, True, 58 / 60)]
 )
 def test_finding_is_held_only_if_the_next_scan_is_within_the_hour(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, interval: int, has_queue: bool, hours: float
