@@ -45,7 +45,8 @@ class Clients:
     Args:
         region: Default region.
         profile: AWS profile name.
-        role_arn: Role to assume before the first client is created. Its credentials refresh automatically.
+        role_arn: Role to assume, through the STS endpoint of the environment's or profile's region, before
+            the first client is created. Its credentials refresh automatically.
         session_policy: JSON policy that restricts the assumed role.
         session_name: Role session name, shown in CloudTrail.
     """
@@ -221,10 +222,14 @@ class Clients:
         from driftwarden.aws.sessions import assume_role, create_session
 
         # boto3 reads only AWS_DEFAULT_REGION; cdkd, the CDK and the AWS CLI prefer AWS_REGION.
-        region = self._region or os.environ.get("AWS_REGION") or None
-        session = create_session(region=region, profile=self._profile)
+        own_region = os.environ.get("AWS_REGION") or None
         if not self._role_arn:
-            return session
+            return create_session(region=self._region or own_region, profile=self._profile)
+        # STS in an opt-in region rejects callers from accounts that have not enabled it. A token from the
+        # caller's own region is valid in all regions (IAM User Guide, "Manage AWS STS in an AWS Region").
+        session = create_session(region=own_region, profile=self._profile)
+        if not session.region_name:
+            session = create_session(region=self._region, profile=self._profile)
         options = {
             "RoleSessionName": self._session_name,
             "Policy": self._session_policy,
