@@ -20,6 +20,7 @@ from infra.config.validators import (
 _ARN = r"arn:aws[a-z-]*"
 _ACCOUNT = r"\d{12}"
 _LOCATION = rf"[a-z0-9-]+:{_ACCOUNT}"
+_ANY_LOCATION = rf"([a-z0-9-]+|\*):({_ACCOUNT}|\*)"
 _TAG_CHARACTERS = "letters, digits, spaces or `_.:/=+@-`"
 
 DeploymentName = Annotated[
@@ -52,8 +53,10 @@ KeyArn = Annotated[
 SecretArn = Annotated[
     str,
     StringFormat(
-        rf"{_ARN}:(secretsmanager:{_LOCATION}:secret:[\w/+=.@!-]+(\?{{6}})?|ssm:{_LOCATION}:parameter/[\w./-]+)",
-        "the full ARN of a Secrets Manager secret or an SSM parameter",
+        rf"{_ARN}:(secretsmanager:{_ANY_LOCATION}:secret:[\w/+=.@!-][\w/+=.@!*-]*(\?{{6}})?"
+        rf"|ssm:{_ANY_LOCATION}:parameter/[\w.-][\w./*-]*)",
+        "the ARN of a Secrets Manager secret or an SSM parameter, with `*` allowed as the region, as the "
+        "account and after the start of the name",
     ),
 ]
 ReadAction = Annotated[

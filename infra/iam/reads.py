@@ -35,6 +35,7 @@ from infra.config.grants import ReadGrants
 from infra.config.models import WatchedStack
 from infra.config.state_file import read_state_file
 from infra.iam.customer_data import DENIED_ACTIONS, OPT_IN_ACTIONS
+from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.regions import build_region_condition, get_global_regions
 from infra.iam.statements import append_statement, create_managed_policies
 
@@ -154,7 +155,7 @@ def allow_configured_reads(
     if actions := extra - {_S3_EXPRESS_SESSION}:
         yield _allow_reads("ReadWithExtraActions", actions, regions)
     if secrets := _list_secret_arns(grants, "secretsmanager"):
-        completed = [arn + _SECRET_SUFFIX for arn in secrets if not arn.endswith(_SECRET_SUFFIX)]
+        completed = [arn + _SECRET_SUFFIX for arn in secrets if not arn.endswith((_SECRET_SUFFIX, "*"))]
         yield iam.PolicyStatement(
             sid="ReadNamedSecrets", actions=[GET_SECRET, LIST_VERSIONS], resources=secrets + completed
         )
@@ -180,7 +181,7 @@ def deny_parameter_decryption(grants: Sequence[ReadGrants]) -> iam.PolicyStateme
     """
     conditions: dict[str, object] = {"Null": {_PARAMETER_CONTEXT: "false"}}
     if parameters := _list_secret_arns(grants, "ssm"):
-        conditions["StringNotEquals"] = {_PARAMETER_CONTEXT: parameters}
+        conditions["StringNotLike"] = {_PARAMETER_CONTEXT: parameters}
     return iam.PolicyStatement(
         sid="DenySecureStrings",
         effect=iam.Effect.DENY,
@@ -218,6 +219,13 @@ def _allow_own_parameters(watched: WatchedStack) -> Iterator[iam.PolicyStatement
             actions=[GET_PARAMETER, GET_PARAMETERS],
             resources=[prefix + name.lstrip("/") for name in names],
         )
+
+
+def suppress_secret_patterns(role: iam.Role, grants: Sequence[ReadGrants]) -> None:
+    """Suppress the cdk-nag findings for the patterns in `secrets`."""
+    patterns = sorted({arn for grant in grants for arn in grant.secrets if "*" in arn})
+    completed = (arn + _SECRET_SUFFIX for arn in patterns)
+    suppress_wildcard_arns(role, "The pattern is configured in `secrets`.", *patterns, *completed)
 
 
 def _list_secret_arns(grants: Sequence[ReadGrants], service: str) -> list[str]:

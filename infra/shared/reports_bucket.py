@@ -14,8 +14,6 @@ from driftwarden.reports.storage.keys import PAGES, REPORTS, RUNS
 from infra.iam.nag import suppress_findings
 
 LockMode: TypeAlias = Literal["governance", "compliance"]
-AUDIT_PREFIXES: Final = ("plans", "approvals", "decisions", "results", "verifications", "outcomes")
-"""Prefixes of the approval gate's audit records."""
 _SCAN_PREFIXES: Final = (
     "reports",
     "pages",
@@ -27,8 +25,11 @@ _SCAN_PREFIXES: Final = (
     "running",
     "fleets",
     "accounts",
+    "runs",
 )
 _NONCURRENT_VERSION_DAYS: Final = 30
+_RUN_DAYS: Final = 30
+"""Covers the 14 days in which Step Functions can redrive a fleet run."""
 
 
 class ReportStorage(Construct):
@@ -72,7 +73,7 @@ class ReportStorage(Construct):
         self.control = create_bucket(
             "Control",
             server_access_logs_prefix="control/",
-            lifecycle_rules=[_expire_noncurrent_versions("locks", _NONCURRENT_VERSION_DAYS)],
+            lifecycle_rules=_build_version_rules(retention_days, "locks"),
         )
 
     def _create_access_log_bucket(self, retention_days: int) -> s3.Bucket:
@@ -86,7 +87,10 @@ class ReportStorage(Construct):
             minimum_tls_version=1.2,
             block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
             object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
-            lifecycle_rules=[s3.LifecycleRule(id="age", expiration=cdk.Duration.days(retention_days))],
+            lifecycle_rules=[
+                s3.LifecycleRule(id="age", expiration=cdk.Duration.days(retention_days)),
+                *_build_version_rules(_NONCURRENT_VERSION_DAYS),
+            ],
             removal_policy=cdk.RemovalPolicy.RETAIN,
         )
         suppress_findings(
@@ -98,18 +102,27 @@ class ReportStorage(Construct):
 
 
 def _build_lifecycle_rules(days: int) -> list[s3.LifecycleRule]:
-    """Expire reports after `days`, except each stack's latest report.
-
-    Noncurrent versions of audit records are evidence, so they are kept at least as long as reports.
-    """
+    """Expire reports after `days`, except each stack's latest report."""
     return [
         s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="pages", prefix=PAGES, expiration=cdk.Duration.days(days)),
-        s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(days)),
-        *(_expire_noncurrent_versions(kind, _NONCURRENT_VERSION_DAYS) for kind in _SCAN_PREFIXES),
-        *(_expire_noncurrent_versions(kind, max(days, _NONCURRENT_VERSION_DAYS)) for kind in AUDIT_PREFIXES),
+        s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(min(days, _RUN_DAYS))),
+        *_build_version_rules(days, *_SCAN_PREFIXES),
+    ]
+
+
+def _build_version_rules(days: int, *short_lived: str) -> list[s3.LifecycleRule]:
+    """Expire every noncurrent version, delete marker and incomplete upload of a bucket.
+
+    Old versions of audit records and acceptances are evidence, so they are kept for `days`, and at least as
+    long as those under the `short_lived` prefixes. Where rules overlap, S3 applies the shorter one. It does
+    not delete a version before its Object Lock retention has ended.
+    """
+    return [
+        *(_expire_noncurrent_versions(kind, _NONCURRENT_VERSION_DAYS) for kind in short_lived),
         s3.LifecycleRule(
             id="remains",
+            noncurrent_version_expiration=cdk.Duration.days(max(days, _NONCURRENT_VERSION_DAYS)),
             abort_incomplete_multipart_upload_after=cdk.Duration.days(7),
             expired_object_delete_marker=True,
         ),

@@ -529,18 +529,16 @@ class TestAuditRecords:
             assert "ReportsBucket" not in json.dumps([s["Resource"] for s in deleting])
 
     def test_noncurrent_versions_follow_report_retention(self, example: SynthesizedApp) -> None:
-        rules = [
-            rule
-            for bucket in example.find_resources("AWS::S3::Bucket").values()
-            for rule in bucket.get("LifecycleConfiguration", {}).get("Rules", [])
-        ]
+        buckets = example.find_resources("AWS::S3::Bucket")
+        (bucket,) = (bucket for key, bucket in buckets.items() if key.startswith("ReportsBucket"))
+        rules = bucket["LifecycleConfiguration"]["Rules"]
         kept = {
             rule.get("Prefix", ""): rule["NoncurrentVersionExpiration"]["NoncurrentDays"]
             for rule in rules
             if "NoncurrentVersionExpiration" in rule
         }
-        assert {kind: kept[f"{kind}/"] for kind in self.OWNERS} == dict.fromkeys(self.OWNERS, 400)
-        assert "" not in kept
+        for kind in self.OWNERS:
+            assert min(days for prefix, days in kept.items() if f"{kind}/".startswith(prefix)) == 400
 
     @pytest.mark.parametrize("mode", ["governance", "compliance"])
     def test_object_lock_is_configurable(

@@ -83,6 +83,15 @@ def test_reports_bucket_is_hardened_and_retained(example: SynthesizedApp) -> Non
             assert resource["DeletionPolicy"] == "Retain"
 
 
+def test_old_versions_and_delete_markers_expire_in_every_bucket(example: SynthesizedApp) -> None:
+    buckets = example.find_resources("AWS::S3::Bucket")
+    assert len(buckets) >= 3
+    for bucket in buckets.values():
+        rules = [rule for rule in bucket["LifecycleConfiguration"]["Rules"] if "Prefix" not in rule]
+        assert any("NoncurrentVersionExpiration" in rule for rule in rules)
+        assert any(rule.get("ExpiredObjectDeleteMarker") for rule in rules)
+
+
 def test_latest_report_never_expires(example: SynthesizedApp) -> None:
     rules = find_by_prefix(example.find_resources("AWS::S3::Bucket"), "ReportsBucket")[
         "LifecycleConfiguration"
