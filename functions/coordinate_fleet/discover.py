@@ -10,28 +10,25 @@ from functools import partial
 from typing import Any, Final
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.listings import collect_listings, load_inventory, resolve_sources
 from coordinate_fleet.notification import build_inventory_notification
 from coordinate_fleet.precedence import Precedence
 from coordinate_fleet.schedule import find_skipped_stacks
-from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import SourceKind, StackId
-from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import (
     FleetMember,
     InventoryChanges,
-    StackInventory,
+    MemberAccounts,
     group_by_region,
     refresh_inventory,
 )
-from driftwarden.fleet.listing import StackListing, list_source_stacks
-from driftwarden.fleet.sources import StateSource, build_fleet_sources
+from driftwarden.fleet.listing import StackListing
+from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.sinks.sns import publish_alert
-from driftwarden.reports.storage.conditional import get_versioned
-from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path, encode_segment
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.change_events.delivery import find_delivery_problems
 from runtime.function import logger, redactor, report_missing_subscriber
 
 _MAX_WORKERS: Final = 16
@@ -46,21 +43,18 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     Raises:
         PublishError: An S3 or SNS call failed.
     """
-    clients = get_default_clients()
-    bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
-    name, precedence = str(event.fleet["name"]), _build_precedence(event, environment)
+    clients, bucket, name = get_default_clients(), environment.open_bucket(), event.name
     previous, corruption = load_inventory(bucket, name)
+    accounts, listings = collect_listings(event, environment, previous)
+    precedence = _build_precedence(event, environment, accounts)
     # A stack that another scanner took over has not been removed.
     members = [
         m for m in previous.members if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)
     ]
-    bus_arn = environment.changes_bus_arn if event.watches_events else ""
     changes = refresh_inventory(
-        name,
-        resolve_sources(event, environment),
-        partial(_list_stacks, precedence, {(member.role_arn, member.source) for member in members}, bus_arn),
+        {source: _omit_skipped(precedence, source, listing) for source, listing in listings.items()},
         previous.model_copy(update={"members": members}),
-        redact=redactor.sanitize_text,
+        accounts,
     )
     skipped = _prepare_change_events(bucket, event, environment, changes) if event.watches_events else set()
     regions_key = _write_scan_events(bucket, event, changes, skipped)
@@ -77,47 +71,18 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     return {"found": found, "bucket": bucket.name, "regions": regions_key}
 
 
-def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[StateSource]:
-    """Return the fleet's state sources, using this account's reader role where none is configured."""
-    return [
-        source if source.role_arn else replace(source, role_arn=environment.own_reader_arn)
-        for source in build_fleet_sources(event.fleet, event.defaults)
-    ]
-
-
-def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, str]:
-    """Return the stored inventory, and a message if it is corrupt. A missing or corrupt one is empty."""
-    key, empty = build_fleet_key(fleet, "inventory.json"), StackInventory(fleet=fleet)
-    if (body := get_versioned(bucket, key).body) is None:
-        return empty, ""
-    try:
-        return StackInventory.parse(body), ""
-    except InvalidObjectError as error:
-        return empty, preserve_invalid(bucket, key, error, build_fleet_key(fleet, "replaced/")).message
-
-
-def _build_precedence(event: FleetEvent, environment: FleetEnvironment) -> Precedence:
+def _build_precedence(
+    event: FleetEvent, environment: FleetEnvironment, accounts: MemberAccounts
+) -> Precedence:
     preceding = (event.model_copy(update={"fleet": fleet}) for fleet in event.preceding_fleets)
-    sources = [source for other in preceding for source in resolve_sources(other, environment)]
+    sources = [source for other in preceding for source in resolve_sources(other, environment, accounts)]
     return Precedence(event.listed_stacks, sources, environment.own_reader_arn.split(":")[4])
 
 
-def _list_stacks(
-    precedence: Precedence, in_use: set[tuple[str, SourceKind]], bus_arn: str, source: StateSource
-) -> StackListing:
-    """List the stacks that this fleet scans. `in_use` has the roles and sources of its known stacks."""
-    if (source.role_arn, source.kind) in in_use:
-        # The stacks in a deleted state bucket may still exist.
-        source = replace(source, is_required=True)
-    clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", source.fleet))
-    listing, account = list_source_stacks(source, clients), str(source.role_arn).split(":")[4]
+def _omit_skipped(precedence: Precedence, source: StateSource, listing: StackListing) -> StackListing:
+    account = str(source.role_arn).split(":")[4]
     skips = partial(precedence.skips, bucket=source.state_bucket, prefix=source.state_prefix)
-    refs = [ref for ref in listing.refs if not skips(StackId.from_ref(ref, account))]
-    regions = {ref.region for ref in refs if bus_arn and ref.region and source.includes(ref)}
-    problems = find_delivery_problems(clients, regions, bus_arn)
-    return replace(
-        listing, refs=refs, event_problems={k: redactor.sanitize_text(v) for k, v in problems.items()}
-    )
+    return replace(listing, refs=[ref for ref in listing.refs if not skips(StackId.from_ref(ref, account))])
 
 
 def _prepare_change_events(
@@ -143,7 +108,7 @@ def _write_scan_events(
     """
     members = [*changes.destroyed, *changes.discovered]
     destroyed = {member.stack_id for member in changes.destroyed}
-    build_key = partial(build_run_key, str(event.fleet["name"]), event.run)
+    build_key = partial(build_run_key, event.name, event.run)
 
     def write_region(location: tuple[str, str], group: list[FleetMember]) -> dict[str, Any]:
         folder = "/".join(map(encode_segment, location))

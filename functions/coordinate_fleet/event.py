@@ -8,10 +8,12 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 from pydantic.alias_generators import to_camel
 
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import FunctionEnvironment, format_validation_error
 
 
@@ -28,6 +30,10 @@ class FleetEnvironment(FunctionEnvironment):
     changes_bus_arn: str = Field(alias="CHANGES_BUS_ARN", default="")
     own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
 
+    def open_bucket(self) -> ReportBucket:
+        """Return the reports bucket."""
+        return ReportBucket(get_default_clients(), self.reports_bucket, owner=self.reports_bucket_owner)
+
 
 class FleetEvent(BaseModel):
     """One step of a fleet run.
@@ -42,12 +48,15 @@ class FleetEvent(BaseModel):
         connections: Integration settings that are passed to the scanner.
         interval_minutes: Longest time between two scheduled runs.
         watched_buckets: State buckets in the entire configuration, not only this fleet.
-        watched_accounts: Account ids in the entire configuration.
+        watched_parents: Ids of the organizations and units in the entire configuration.
+        watched_accounts: Account ids in the entire configuration, other than those of an organization.
+        shards: The result of the step `accounts`; None if the state machine does not have that step.
+        shard: The shard for the step `list`.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
 
-    step: Literal["discover", "summarize"]
+    step: Literal["accounts", "list", "discover", "summarize"]
     run: str = Field(pattern=r"^[\w-]{1,80}$")
     started: str
     execution_input: Any = None
@@ -63,6 +72,14 @@ class FleetEvent(BaseModel):
     tolerated_failure_percentage: int = 100
     watched_buckets: frozenset[str] = frozenset()
     watched_accounts: frozenset[str] = frozenset()
+    watched_parents: list[str] = []
+    shards: list[int] | None = None
+    shard: int = 0
+
+    @property
+    def name(self) -> str:
+        """The fleet's name."""
+        return str(self.fleet["name"])
 
     @property
     def watches_events(self) -> bool:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from coordinate_fleet.discover import discover
 from coordinate_fleet.event import FleetEnvironment, parse_event
+from coordinate_fleet.listings import store_accounts, store_listings
 from coordinate_fleet.summary import summarize_run
 from runtime.function import logger, run_with_redaction
 
@@ -15,10 +16,16 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Discover a fleet's stacks (step `discover`) or summarize their scans (step `summarize`)."""
+    """Run one step of a fleet's state machine, such as `discover` or `summarize`."""
     return run_with_redaction(lambda: _dispatch(event))
 
 
 def _dispatch(raw: object) -> dict[str, Any]:
     event, environment = parse_event(raw), FleetEnvironment.load()
-    return (discover if event.step == "discover" else summarize_run)(event, environment)
+    steps = {
+        "accounts": store_accounts,
+        "list": store_listings,
+        "discover": discover,
+        "summarize": summarize_run,
+    }
+    return steps[event.step](event, environment)

@@ -2,35 +2,45 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import datetime
 from typing import Final
 
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import StackId
+from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import GOOD, FleetReport
 from runtime.function import NAMESPACE
 
 _SECONDS_PER_HOUR: Final = 3600
 
 
-def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime) -> None:
+def emit_fleet_metrics(inventory: StackInventory, report: FleetReport, now: datetime) -> None:
     """Write the fleet's totals as one embedded metric format record with a `fleet` dimension."""
     metrics = Metrics(namespace=NAMESPACE, service="")
-    metrics.add_dimension(name="fleet", value=fleet)
-    for name, value in compute_metrics(report, now).items():
+    metrics.add_dimension(name="fleet", value=inventory.fleet)
+    unlisted = {member.stack_id for member in inventory.members if member.is_unlisted}
+    for name, value in compute_metrics(report, now, unlisted).items():
         unit = MetricUnit.Percent if name.endswith("Percent") else MetricUnit.Count
         metrics.add_metric(name=name, unit=unit, value=round(value, 2))
     metrics.flush_metrics()
 
 
-def compute_metrics(report: FleetReport, now: datetime) -> dict[str, float]:
-    """Return metric values by name. `ComparedPercent` is omitted if there are no resources."""
+def compute_metrics(
+    report: FleetReport, now: datetime, unlisted: Collection[StackId] = ()
+) -> dict[str, float]:
+    """Return metric values by name. `ComparedPercent` is omitted if there are no resources.
+
+    `StacksNotScanned` omits the `unlisted` stacks. Their account or region had its own alert, and they would
+    keep the alarm on, so that it could not report other stacks.
+    """
     totals = report.totals
     return {
         "StacksWatched": totals.stacks,
         "StacksWithFindings": totals.stacks - totals.by_level[GOOD],
-        "StacksNotScanned": totals.not_scanned,
+        "StacksNotScanned": sum(bool(row.problem) and row.stack_id not in unlisted for row in report.stacks),
         "PlacesNotRead": len(report.unreadable),
         **{f"{level.title()}Stacks": number for level, number in totals.by_level.items() if level != GOOD},
         "OldestFindingHours": _compute_age_hours(totals.oldest_finding, now),

@@ -66,7 +66,7 @@ def _render_text(
     removed: Sequence[str], removed_count: int, unread: Sequence[str], unread_count: int
 ) -> Iterator[str]:
     if removed:
-        yield "No longer watched, because their state was deleted or the configuration excludes them:"
+        yield "No longer watched, because they were deleted or excluded, or their account left the fleet:"
         yield from _render_list(removed, removed_count)
     if unread:
         yield "Stacks in these sources are not scanned until the error is fixed:"

@@ -5,19 +5,20 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
+from itertools import chain
 from typing import Any, Final
 
 from coordinate_fleet.digest import publish_digests
-from coordinate_fleet.discover import load_inventory, resolve_sources
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.listings import create_discovery_clients, load_inventory, resolve_sources
 from coordinate_fleet.metrics import emit_fleet_metrics
-from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_stack_row
-from driftwarden.fleet.inventory import FleetMember
+from driftwarden.fleet.inventory import FleetMember, MemberAccounts
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
     StackRow,
@@ -42,10 +43,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     Returns:
         The report's `totals` and its S3 key (`report`).
     """
-    bucket = ReportBucket(
-        get_default_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner
-    )
-    name = str(event.fleet["name"])
+    bucket, name = environment.open_bucket(), event.name
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     stored = bucket.get(build_run_key(name, event.run, "skipped.json")) if event.watches_events else None
     skipped = frozenset(json.loads(stored[0]) if stored else ())
@@ -55,7 +53,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
                 partial(_load_row, bucket, parse_timestamp(event.started), now, skipped), inventory.members
             )
         )
-    uncovered = list(_find_unwatched(event, environment))
+    uncovered = list(_find_unwatched(event, environment, inventory.accounts))
     report = build_fleet_report(
         rows,
         now=now,
@@ -72,7 +70,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         render_fleet_page(report, bucket.get_url),
         "text/html; charset=utf-8",
     )
-    emit_fleet_metrics(name, report, now)
+    emit_fleet_metrics(inventory, report, now)
     if event.digest:
         publish_digests(event, environment, bucket, report)
     # One unreadable account has its own alert, and does not mean that scanning has stopped.
@@ -83,22 +81,24 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
 
 
 def _find_unwatched(
-    event: FleetEvent, environment: FleetEnvironment
+    event: FleetEvent, environment: FleetEnvironment, accounts: MemberAccounts
 ) -> Iterator[UnreadableSource | UnwatchedItem]:
-    """Yield unconfigured state buckets and accounts. Failing roles were already reported by discovery."""
-    roles = {str(place.role_arn) for place in resolve_sources(event, environment)}
-    for role in sorted(roles | {environment.own_reader_arn}):
-        clients = Clients(
-            role_arn=role, session_name=build_session_name("discover", str(event.fleet["name"]))
-        )
-        try:
-            _ = clients.account_id
-        except ConfigurationError:
-            continue
-        if role in roles:
-            yield from find_unwatched_buckets(clients, event.watched_buckets)
-        if role == environment.own_reader_arn:
-            yield from find_unwatched_accounts(clients, event.watched_accounts)
+    """Yield unconfigured accounts, and state buckets in the accounts that the fleet names one by one."""
+
+    def find_buckets(role: str | None) -> list[UnreadableSource | UnwatchedItem]:
+        with suppress(ConfigurationError):  # Discovery has already reported a failing role.
+            return list(
+                find_unwatched_buckets(create_discovery_clients(role, event.name), event.watched_buckets)
+            )
+        return []
+
+    roles = dict.fromkeys(source.role_arn for source in resolve_sources(event, environment, MemberAccounts()))
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        yield from chain.from_iterable(pool.map(find_buckets, roles))
+    members = {role.split(":")[4] for roles in accounts.roles.values() for role in roles}
+    with suppress(ConfigurationError):
+        clients = create_discovery_clients(environment.own_reader_arn, event.name)
+        yield from find_unwatched_accounts(clients, event.watched_accounts | members)
 
 
 def _load_row(

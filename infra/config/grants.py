@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
 from pydantic import BaseModel, field_validator
 
 from driftwarden.core.settings import TABLE_CONFIG, BucketName
+from driftwarden.fleet.organization import READER_ROLE_NAME
 from infra.config.fields import KeyArn, ReadAction, SecretArn
-
-READER_ROLE_NAME: Final = "driftwarden-reader"
-"""Name of the reader role in the member account template."""
 
 
 def is_template_reader(role_arn: str) -> bool:

@@ -95,6 +95,20 @@ class DeploymentConfig(BaseModel):
             "precedingFleets": [other.discovery_settings for other in preceding],
         }
 
+    @model_validator(mode="after")
+    def _validate_one_organization(self) -> DeploymentConfig:
+        if len({fleet.organization_id for fleet in self.fleets} - {None}) > 1:
+            raise ValueError(
+                "organization_id: a deployment can list only its own organization; "
+                "name the accounts of others in role_arns"
+            )
+        return self
+
+    @property
+    def organization_id(self) -> str | None:
+        """The organization that the fleets name, if any."""
+        return next((fleet.organization_id for fleet in self.fleets if fleet.organization_id), None)
+
     @property
     def has_member_accounts(self) -> bool:
         """Whether any stack or fleet is in another account."""

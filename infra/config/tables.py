@@ -171,10 +171,15 @@ class ScheduledFleet(StackTable, FleetDefinition):
 
     def _validate(self) -> None:
         super()._validate()
+        self._reject_unless(bool(self.organization_id), ["units", "revert_units"], "without organization_id")
         if self.profile:
             raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:
             raise ValueError("chat: needs per-stack alerts, which digest = true disables")
+
+    @property
+    def is_remote(self) -> bool:
+        return bool(self.role_arns or self.organization_id)
 
     @property
     def reader_role_arns(self) -> list[str]:

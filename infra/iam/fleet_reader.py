@@ -18,6 +18,7 @@ from infra.iam.reads import (
     READ_JUSTIFICATIONS,
     allow_configured_reads,
     deny_parameter_decryption,
+    suppress_secret_patterns,
 )
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
@@ -57,6 +58,7 @@ def grant_account_read(
         deny_parameter_decryption(grants),
     ):
         role.add_to_policy(statement)
+    suppress_secret_patterns(role, grants)
     records = [f"{bucket}/*" for bucket in bucket_arns]
     rule = f"arn:{cdk.Aws.PARTITION}:events:*:{cdk.Aws.ACCOUNT_ID}:rule/{FORWARDING_RULE}"
     for sid, actions, resources in (

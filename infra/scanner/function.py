@@ -31,7 +31,7 @@ from infra.iam.nag import (
     suppress_wildcard_arns,
 )
 from infra.iam.principals import create_service_principal
-from infra.iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption
+from infra.iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption, suppress_secret_patterns
 from infra.iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
     NESTED_STACK_JUSTIFICATION,
@@ -198,6 +198,7 @@ class ScannerFunction(Construct):
         )
         self._log.grant_write(role)
         grant_stack_asset_reads(role, [self.watched])
+        suppress_secret_patterns(role, [self.watched])
         for policy in self._reads:
             policy.attach_to_role(role)
         for statement in (

@@ -19,6 +19,8 @@ from infra.shared.asl import (
 S3_GET_OBJECT: Final = "arn:{partition}:states:::s3:getObject"
 S3_PUT_OBJECT: Final = "arn:{partition}:states:::s3:putObject"
 _TOLERATED_FAILURE_PERCENTAGE: Final = 25
+MAX_UNSHARDED_ACCOUNTS: Final = 25
+"""Number of accounts whose stacks the discovery step lists by itself."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,7 +28,8 @@ class FleetMachineProps:
     """Parameters of a fleet's state machine.
 
     The run stops when more than `_TOLERATED_FAILURE_PERCENTAGE` of all scans fail in one account and region.
-    A redrive then continues with the failed and pending scans.
+    A redrive then continues with the failed and pending scans. If `is_sharded`, concurrent invocations list
+    the accounts before the discovery step.
     """
 
     partition: str
@@ -35,16 +38,19 @@ class FleetMachineProps:
     coordinator_input: dict[str, Any]
     fleet: str
     max_concurrency: int
+    is_sharded: bool = False
 
 
 def build_fleet_definition(props: FleetMachineProps) -> dict[str, Any]:
     """Build the definition of the state machine that a fleet's schedule starts."""
+    shards = {"shards.$": "$.accounts.shards"} if props.is_sharded else {}
     return {
         "Comment": "Scans the stacks of a fleet. Takes no input; redrive it after a failure.",
-        "StartAt": "Discover",
+        "StartAt": "ListAccounts" if props.is_sharded else "Discover",
         "States": {
+            **(_build_listing_states(props) if props.is_sharded else {}),
             "Discover": {
-                **_build_coordinator_task(props, "discover", ("found", "bucket", "regions")),
+                **_build_coordinator_task(props, "discover", ("found", "bucket", "regions"), shards),
                 "ResultPath": "$.discovered",
                 "Next": "Any?",
             },
@@ -55,10 +61,38 @@ def build_fleet_definition(props: FleetMachineProps) -> dict[str, Any]:
     }
 
 
-def _build_coordinator_task(props: FleetMachineProps, step: str, result_keys: tuple[str, ...]) -> State:
+def _build_listing_states(props: FleetMachineProps) -> dict[str, State]:
+    """Build the states that list the accounts and then their stacks. The results are passed through S3."""
+    shard = _build_coordinator_task(props, "list", (), {"shard.$": "$.shard", "shards.$": "$.shards"})
+    del shard["ResultSelector"]
+    return {
+        "ListAccounts": {
+            **_build_coordinator_task(props, "accounts", ("shards",)),
+            "ResultPath": "$.accounts",
+            "Next": "ListStacks",
+        },
+        "ListStacks": {
+            "Type": "Map",
+            "ItemsPath": "$.accounts.shards",
+            "ItemSelector": {"shard.$": "$$.Map.Item.Value", "shards.$": "$.accounts.shards"},
+            "ItemProcessor": {
+                "ProcessorConfig": {"Mode": "INLINE"},
+                "StartAt": "ListShard",
+                "States": {"ListShard": {**shard, "OutputPath": "$.Payload", "End": True}},
+            },
+            "ResultPath": None,
+            "Next": "Discover",
+        },
+    }
+
+
+def _build_coordinator_task(
+    props: FleetMachineProps, step: str, result_keys: tuple[str, ...], fields: State | None = None
+) -> State:
     target = LambdaTarget(partition=props.partition, function=props.coordinator_arn)
     payload = {
         **props.coordinator_input,
+        **(fields or {}),
         "step": step,
         "toleratedFailurePercentage": _TOLERATED_FAILURE_PERCENTAGE,
         "run.$": "$$.Execution.Name",

@@ -16,6 +16,7 @@ from constructs import Construct
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
+from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.reports.storage.keys import FLEETS, RUNS
 from infra.config.cron import compute_max_interval
 from infra.config.layout import get_fleets_stack_name
@@ -24,6 +25,12 @@ from infra.config.reminders import build_reminder_environment
 from infra.iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
 from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.iam.organization import (
+    MEMBER_ROLE_JUSTIFICATION,
+    UNIT_ACTIONS,
+    allow_fleet_readers,
+    get_member_role_arn,
+)
 from infra.iam.principals import allow_key_use, create_service_principal
 from infra.iam.reads import create_default_read_policies
 from infra.iam.scanner import (
@@ -54,7 +61,7 @@ from infra.shared.context import METRICS_NAMESPACE, FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
 from infra.stacks.base import DeploymentStack, add_code_assets
-from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
+from infra.stacks.fleet_definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps, build_fleet_definition
 from infra.stacks.main import DriftwardenStack
 
 SCANNER_WRITE_PREFIXES = (
@@ -119,14 +126,12 @@ class FleetInfrastructure(Construct):
         self._reports = self._shared.reports.bucket_arn
         self._config = config
         self._fleets = config.fleets
-        readers = sorted({role for fleet in config.fleets for role in fleet.role_arns})
         self._reader = iam.Role(
             self,
             "Reader",
             description="Driftwarden: reads the stacks of this account",
             assumed_by=iam.AccountRootPrincipal(),
         )
-        self._readers = [*readers, self._reader.role_arn]
         self._scanner = self._create_function(
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
@@ -177,7 +182,7 @@ class FleetInfrastructure(Construct):
 
     def _build_scanner_statements(self) -> Iterator[iam.PolicyStatement]:
         """Yield the scanner's statements. It reads stacks only through an assumed reader role."""
-        yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
+        yield from allow_fleet_readers(self._fleets, self._reader.role_arn)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
             resources=self._get_document_arns("running", "accounts"),
@@ -204,7 +209,7 @@ class FleetInfrastructure(Construct):
         yield from self._build_alert_statements()
 
     def _build_coordinator_statements(self) -> Iterator[iam.PolicyStatement]:
-        yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
+        yield from allow_fleet_readers(self._fleets, self._reader.role_arn)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject"],
             resources=[f"{self._reports}/{FLEETS}*", f"{self._reports}/{RUNS}*"],
@@ -231,13 +236,13 @@ class FleetInfrastructure(Construct):
         cast("iam.CfnRole", self._reader.node.default_child).add_property_override(
             "AssumeRolePolicyDocument.Statement.0.Condition", {"ArnEquals": {"aws:PrincipalArn": callers}}
         )
-        self._reader.add_to_policy(
-            iam.PolicyStatement(sid="ListAccounts", actions=["organizations:ListAccounts"], resources=["*"])
-        )
+        actions = ["organizations:ListAccounts", *(UNIT_ACTIONS if config.organization_id else ())]
+        self._reader.add_to_policy(iam.PolicyStatement(sid="ListAccounts", actions=actions, resources=["*"]))
         suppress_all_resources(
-            self._reader, {"ListAccounts": "ListAccounts has no resource-level permissions."}
+            self._reader,
+            {"ListAccounts": "ListAccounts has no resource-level permissions, and nested units are unknown."},
         )
-        local_fleets = [fleet for fleet in config.fleets if not fleet.role_arns]
+        local_fleets = [fleet for fleet in config.fleets if not fleet.is_remote]
         if local_fleets:
             default = f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
             buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
@@ -383,6 +388,7 @@ class FleetInfrastructure(Construct):
                 **self._config.build_precedence_settings(fleet),
             },
             fleet=fleet.name,
+            is_sharded=bool(fleet.organization_id) or len(fleet.role_arns) > MAX_UNSHARDED_ACCOUNTS,
             max_concurrency=fleet.max_concurrency,
         )
 
@@ -423,12 +429,16 @@ class FleetInfrastructure(Construct):
         )
         for function in (self._scanner, self._coordinator):
             suppress_all_resources(function.role, XRAY_JUSTIFICATION)
+            if self._config.organization_id:
+                suppress_wildcard_arns(
+                    function.role, MEMBER_ROLE_JUSTIFICATION, get_member_role_arn(READER_ROLE_NAME)
+                )
 
 
 def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, list[str]]:
     roles: list[tuple[str | None, ScheduledFleet | WatchedStack]] = [(s.role_arn, s) for s in config.stacks]
     for fleet in config.fleets:
-        roles += [(role, fleet) for role in fleet.role_arns] or [(None, fleet)]
+        roles += [(role, fleet) for role in fleet.role_arns] if fleet.is_remote else [(None, fleet)]
     accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in roles}
     buckets = {
         table.state_bucket or f"cdkd-state-{accounts[role]}"
@@ -438,4 +448,5 @@ def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, li
     return {
         "watchedBuckets": sorted(buckets),
         "watchedAccounts": sorted({*accounts.values(), cdk.Aws.ACCOUNT_ID}),
+        "watchedParents": sorted({parent for fleet in config.fleets for parent in fleet.parents}),
     }

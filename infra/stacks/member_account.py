@@ -16,8 +16,9 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.fleet.deployment import MEMBER_STACK
+from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.remediation.write_permissions import list_revert_role_actions
-from infra.config.grants import READER_ROLE_NAME, ReadGrants
+from infra.config.grants import ReadGrants
 from infra.config.models import DeploymentConfig
 from infra.iam.cloudformation import get_state_unconfirmed_arn
 from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
@@ -74,7 +75,7 @@ class MemberStack(cdk.Stack):
         }
         self._state_bucket_arn = self._add_state_bucket_parameter()
         self._stacks = [watched for watched in config.stacks if watched.role_arn]
-        grants: list[ReadGrants] = [*self._stacks, *(fleet for fleet in config.fleets if fleet.role_arns)]
+        grants: list[ReadGrants] = [*self._stacks, *(fleet for fleet in config.fleets if fleet.is_remote)]
         reads = create_default_read_policies(self)
         reader = self._create_role(
             READER_ROLE_NAME, "reads stacks and their state", ("scan", "gate", "discover")

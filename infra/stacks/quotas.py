@@ -33,7 +33,10 @@ _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a
 _FEWER_GRANTS_HINT: Final = (
     f"list fewer extra_read_actions, extra_write_actions, pass_roles or secrets, or {_FEWER_REVERTS_HINT}"
 )
-_SMALLER_POLICY_HINT: Final = "set resource_types, or list fewer secrets and keys"
+_SMALLER_POLICY_HINT: Final = "set resource_types, use patterns in secrets, or list fewer keys"
+_FEWER_ROLES_HINT: Final = (
+    "set organization_id instead of role_arns, or move accounts to a separate deployment"
+)
 
 
 def check_quotas(assembly: Path) -> None:
@@ -80,8 +83,11 @@ def _find_violations(path: Path, template: dict[str, Any]) -> Iterator[str]:
                 yield f"{prefix}{name}: " + _format_violation(quota, usage, limit, advice)
     for role, count in _count_managed_policies(template).items():
         if count > MAX_POLICIES_PER_ROLE:
+            # The fleet's functions have no other permissions that grow with the configuration.
+            is_fleet_function = prefix.endswith("-fleets: ") and not role.startswith("Reader")
+            hint = _FEWER_ROLES_HINT if is_fleet_function else _FEWER_GRANTS_HINT
             yield f"{prefix}{role}: " + _format_violation(
-                "managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, _FEWER_GRANTS_HINT
+                "managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, hint
             )
 
 

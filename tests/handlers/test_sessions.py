@@ -156,3 +156,18 @@ class TestSessionPolicy:
 
     def test_is_empty_for_unknown_type(self) -> None:
         assert build_read_session_policy(["AWS::SQS::Queue", "AWS::Unheard::Of"], ["AWS::Unheard::Of"]) == ""
+
+
+@pytest.mark.usefixtures("harness")
+def test_role_is_assumed_in_the_callers_region(monkeypatch: pytest.MonkeyPatch) -> None:
+    regions = []
+    send = BaseClient._make_api_call
+
+    def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
+        regions.append((operation, client.meta.region_name))
+        return send(client, operation, parameters)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", call)
+    monkeypatch.setenv("AWS_REGION", "eu-west-1")
+    Clients(region="eu-south-1", role_arn=ROLE).retrying_client("sqs").list_queues()
+    assert regions == [("AssumeRole", "eu-west-1"), ("ListQueues", "eu-south-1")]

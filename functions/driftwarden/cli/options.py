@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -158,9 +159,10 @@ remediation_options = _combine_options(
 def load_fleet(file: Path, options: dict[str, Any], session: CommandSession) -> FleetContext:
     """Load a fleet file. Sources without a profile or role use those from the command line."""
     from driftwarden.cli.commands.accounts import FleetContext
+    from driftwarden.fleet.organization import list_member_roles
     from driftwarden.fleet.sources import StateSource, read_sources
 
-    sources = read_sources(file)
+    sources = read_sources(file, partial(list_member_roles, session.clients))
     control_bucket, control_clients = None, None
     if any(source.kind == SourceKind.CLOUDFORMATION for source in sources):
         control_bucket, control_clients = locate_control_bucket(session.clients, options, session.out)

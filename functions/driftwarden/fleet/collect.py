@@ -13,6 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.model import StackId
+from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import (
     StackRow,
     UnreadableSource,
@@ -120,13 +121,11 @@ def find_unwatched_accounts(
         One item per account, or a single UnreadableSource if the call fails. Nothing outside an organization.
     """
     try:
-        pages = clients.get_paginator("organizations", "list_accounts").paginate()
-        accounts = [account for page in pages for account in page["Accounts"]]
+        accounts = list(iter_active_accounts(clients))
     except (BotoCoreError, ClientError) as error:
         if get_error_code(error) != "AWSOrganizationsNotInUseException":
             yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
         return
     for account in accounts:
-        # The field is optional. An account in an unknown state may be in use.
-        if account.get("State", "ACTIVE") == "ACTIVE" and account["Id"] not in watched:
-            yield UnwatchedItem(kind="account", account=account["Id"], name=account["Name"])
+        if account["Id"] not in watched:
+            yield UnwatchedItem(kind="account", account=account["Id"], name=account.get("Name", ""))

@@ -2,31 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import partial
+from datetime import datetime, timedelta
 from itertools import chain
-from typing import Final, Literal, Self, TypeAlias
+from typing import Final, Literal, Self
 
 from pydantic import Field
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 
-_MAX_WORKERS: Final = 16
-
-StackLister: TypeAlias = Callable[[StateSource], StackListing]
-"""Lists the stacks in a state source, or raises DriftwardenError."""
+_ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
+"""Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""
+_NEW_ACCOUNT: Final = " (new account)"
+_REGION: Final = ", region "
 
 
 class FleetMember(ExtensibleModel):
     """A stack in a fleet and the location of its state.
 
     Attributes:
+        is_unlisted: Whether its account, bucket or region could not be listed in the last run.
         revision: Changes with every deployment; empty if unknown.
         event_problem: Why its change events may not arrive, or "". None if the fleet does not use them.
     """
@@ -41,6 +44,7 @@ class FleetMember(ExtensibleModel):
     state_bucket: str | None = None
     state_prefix: str
     owner: str = ""
+    is_unlisted: bool = False
     revision: str = ""
     event_problem: str | None = None
 
@@ -61,12 +65,30 @@ class FleetMember(ExtensibleModel):
 
 
 class DiscoveryFailure(ExtensibleModel):
-    """An account, bucket or state file that discovery could not use, and the reason."""
+    """An account, region, bucket or state file that discovery could not use, and the reason."""
 
     key_fields = ("source",)
 
     source: str
     reason: str
+
+
+class MemberAccounts(ExtensibleModel):
+    """The accounts of the organization, identified by their reader role ARNs.
+
+    Attributes:
+        roles: Role ARNs by the id of the organization or unit. They are retained while listing it fails.
+        added_at: When each new role was first listed. The entry ends when the role is expected to exist.
+        failures: The organizations and units that could not be listed.
+    """
+
+    roles: dict[str, list[str]] = Field(default={})
+    added_at: dict[str, Timestamp] = Field(default={})
+    failures: list[DiscoveryFailure] = Field(default=[])
+
+    def get_roles(self, parent: str) -> list[str]:
+        """Return the role ARNs of an organization or unit."""
+        return self.roles.get(parent, [])
 
 
 class StackInventory(VersionedModel):
@@ -79,6 +101,7 @@ class StackInventory(VersionedModel):
 
     schema_version: Literal[1] = 1
     fleet: str
+    accounts: MemberAccounts = Field(default_factory=MemberAccounts)
     members: list[FleetMember] = Field(default=[])
     gaps: list[DiscoveryFailure] = Field(default=[])
     pending_removals: list[FleetMember] = Field(default=[])
@@ -87,15 +110,6 @@ class StackInventory(VersionedModel):
     def mark_alerted(self) -> Self:
         """Return a copy in which no alert is due."""
         return self.model_copy(update={"pending_removals": [], "pending_gaps": []})
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _SourceListing:
-    """The stacks in one state source. `was_read` is false if listing failed, even in part."""
-
-    members: tuple[FleetMember, ...] = ()
-    failures: tuple[DiscoveryFailure, ...] = ()
-    was_read: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,61 +133,66 @@ class InventoryChanges:
         return bool(self.removed or self.new_failures)
 
 
+def refresh_accounts(
+    parents: Iterable[str],
+    list_roles: Callable[[str, list[str]], list[str]],
+    previous: MemberAccounts,
+    now: datetime,
+    redact: Callable[[str], str],
+) -> MemberAccounts:
+    """List the accounts of each organization or unit. `list_roles` also gets its previous roles."""
+    roles, failures = {parent: previous.get_roles(parent) for parent in parents}, []
+    for parent, expected in roles.items():
+        try:
+            roles[parent] = list_roles(parent, expected)
+        except DriftwardenError as error:
+            failures.append(DiscoveryFailure(source=f"the accounts of {parent}", reason=redact(str(error))))
+    added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
+    added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
+    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}
+    return MemberAccounts(roles=roles, added_at=recent, failures=failures)
+
+
 def refresh_inventory(
-    fleet: str,
-    sources: Sequence[StateSource],
-    list_stacks: StackLister,
-    previous: StackInventory,
-    *,
-    redact: Callable[[str], str] = str,
+    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
 ) -> InventoryChanges:
-    """List all state sources concurrently and compare the result with the previous inventory.
+    """Compare the listed stacks with the previous inventory.
 
     Args:
-        fleet: Name of the fleet.
-        sources: State sources, each with a role ARN.
-        list_stacks: Lists one source. If it fails, that source's previous stacks are retained.
-        previous: Inventory of the previous run.
-        redact: Applied to error messages.
+        listings: The stacks of each state source, with redacted problems. Each source has a role ARN.
+        previous: Inventory of the previous run. Its stacks are retained where there is a problem.
+        accounts: The organization's accounts.
     """
-    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
-        listings = list(pool.map(partial(_list_source, list_stacks, redact), sources))
     members: dict[StackId, FleetMember] = {}
-    failures = [failure for listing in listings for failure in listing.failures]
-    for member in chain.from_iterable(listing.members for listing in listings):
-        first = members.setdefault(member.stack_id, member)
-        if first is not member:
-            failures.append(_build_duplicate_failure(first, member))
-    unreadable = {
-        _get_source_key(source)
-        for source, listing in zip(sources, listings, strict=True)
-        if not listing.was_read
-    }
-    retained = [
-        member
-        for member in previous.members
-        if member.source_key in unreadable and member.stack_id not in members
-    ]
+    failures = [*accounts.failures, *_list_gaps(listings, previous, accounts)]
+    for source, listing in listings.items():
+        for ref in filter(source.includes, listing.refs):
+            member = _build_member(source, ref, listing)
+            if not ref.region:
+                failures.append(_build_missing_region_failure(source, ref))
+            elif (first := members.setdefault(member.stack_id, member)) is not member:
+                failures.append(_build_duplicate_failure(first, member))
+    sources = {_get_source_key(source): source for source in listings}
+    retained, destroyed = [], []
+    for member in previous.members:
+        if member.stack_id in members or (origin := sources.get(member.source_key)) is None:
+            continue
+        if listings[origin].problems.keys() & {"", member.region}:
+            retained.append(member.model_copy(update={"is_unlisted": True}))
+        elif origin.includes(member.stack_id.ref):
+            destroyed.append(member)
     current = {*members, *(member.stack_id for member in retained)}
     known = {member.stack_id: member for member in (*previous.pending_removals, *previous.members)}
     removed = sorted(known.keys() - current)
-    already_reported = {failure.source for failure in previous.gaps} - set(previous.pending_gaps)
-    new_failures = [failure for failure in failures if failure.source not in already_reported]
+    reported = set(_iter_reported_gaps(previous))
+    new_failures = [f for f in failures if f.source not in reported and not f.source.endswith(_NEW_ACCOUNT)]
     inventory = StackInventory(
-        fleet=fleet,
+        fleet=previous.fleet,
+        accounts=accounts,
         members=[*members.values(), *retained],
         gaps=failures,
         pending_removals=[known[stack] for stack in removed],
         pending_gaps=[failure.source for failure in new_failures],
-    )
-    destroyed = (
-        member
-        for member in previous.members
-        if member.stack_id not in current
-        and any(
-            _get_source_key(source) == member.source_key and source.includes(member.stack_id.ref)
-            for source in sources
-        )
     )
     return InventoryChanges(
         inventory=inventory.keep_unknown_fields(previous),
@@ -196,22 +215,29 @@ def group_by_region(members: Iterable[FleetMember]) -> dict[tuple[str, str], lis
     return dict(sorted(groups.items(), key=lambda group: -len(group[1])))
 
 
-def _list_source(
-    list_stacks: StackLister, redact: Callable[[str], str], source: StateSource
-) -> _SourceListing:
-    try:
-        listing = list_stacks(source)
-    except DriftwardenError as error:
-        listing = StackListing((), [str(error)])
-    refs = [ref for ref in listing.refs if source.includes(ref)]
-    return _SourceListing(
-        members=tuple(_build_member(source, ref, listing) for ref in refs if ref.region),
-        failures=(
-            *(DiscoveryFailure(source=str(source), reason=redact(error)) for error in listing.errors),
-            *(_build_missing_region_failure(source, ref) for ref in refs if not ref.region),
-        ),
-        was_read=not listing.errors,
-    )
+def _list_gaps(
+    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
+) -> list[DiscoveryFailure]:
+    """Return one gap per unreadable source or region. A role that fails for both sources is one gap."""
+    gaps = {}
+    for source, listing in listings.items():
+        for region, reason in listing.problems.items():
+            new = _NEW_ACCOUNT if source.role_arn in accounts.added_at else ""
+            name = f"{source}{_REGION}{region}" if region else f"{source}{new}"
+            gaps[source.role_arn, region, reason] = DiscoveryFailure(source=name, reason=reason)
+    # A denied region is not alerted again when its account is readable again.
+    unreadable = {f"{source}{_REGION}" for source, listing in listings.items() if "" in listing.problems}
+    regional = (gap for gap in previous.gaps if "".join(gap.source.partition(_REGION)[:2]) in unreadable)
+    return [*gaps.values(), *regional]
+
+
+def _iter_reported_gaps(inventory: StackInventory) -> Iterator[str]:
+    pending = set(inventory.pending_gaps)
+    for gap in inventory.gaps:
+        if gap.source not in pending:
+            # Version 0.2.0 named a denied region only in the reason.
+            region = _REGION not in gap.source and re.match(r"cloudformation:ListStacks in (\S+)", gap.reason)
+            yield f"{gap.source}{_REGION}{region[1]}" if region else gap.source
 
 
 def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | None, str]:

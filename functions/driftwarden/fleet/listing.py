@@ -24,17 +24,22 @@ _MAX_CONCURRENT_REGIONS: Final = 4
 
 @dataclass(frozen=True, slots=True)
 class StackListing:
-    """The stacks that were found. With `errors`, there may be more.
+    """The stacks that were found.
 
     Attributes:
+        problems: Why there may be more stacks, by region. The region is empty if all are affected.
         revisions: The revision of each stack, by region and name.
         event_problems: Why a region's change events may not arrive, or "". Only for checked regions.
     """
 
     refs: Sequence[StackRef]
-    errors: Sequence[str] = ()
+    problems: Mapping[str, str] = field(default_factory=dict)
     revisions: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     event_problems: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def errors(self) -> list[str]:
+        return list(self.problems.values())
 
 
 def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
@@ -59,7 +64,7 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
         listings = list(pool.map(partial(_list_region, clients), _select_regions(source, clients)))
     return StackListing(
         sorted(ref for listing in listings for ref in listing.refs),
-        [error for listing in listings for error in listing.errors],
+        {region: text for listing in listings for region, text in listing.problems.items()},
         {region: found for listing in listings for region, found in listing.revisions.items()},
     )
 
@@ -75,9 +80,10 @@ def _list_store(store: StackSource) -> StackListing:
 def _list_region(clients: Clients, region: str) -> StackListing:
     store = open_source(SourceKind.CLOUDFORMATION, clients, regions=[region])
     try:
-        return replace(_list_store(store), errors=store.warnings)
+        listing = _list_store(store)
     except StateError as error:
-        return StackListing((), [f"{error} To skip the region, set `regions`."])
+        return StackListing((), {region: f"{error} To skip the region, set `regions`."})
+    return replace(listing, problems={region: " ".join(store.warnings)} if store.warnings else {})
 
 
 def _select_regions(source: StateSource, clients: Clients) -> list[str]:

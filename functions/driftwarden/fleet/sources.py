@@ -6,7 +6,7 @@ Only the name, region, source, role and state location are read from `[[stacks]]
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from itertools import product
@@ -16,7 +16,15 @@ from typing import Annotated, Any, Final, Self
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, StringConstraints, model_validator
 
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.core.settings import TABLE_CONFIG, BucketName, OwnerName, Prefix, RoleArn, Source
+from driftwarden.core.settings import (
+    TABLE_CONFIG,
+    BucketName,
+    OwnerName,
+    Prefix,
+    RoleArn,
+    Source,
+    StringFormat,
+)
 from driftwarden.core.toml_file import read_toml
 
 EXAMPLE_PATH: Final = "infra/examples/fleets.toml"
@@ -24,6 +32,12 @@ DEPLOYMENT_SETTINGS_FILE: Final = "deployment_settings.json"
 """The other keys of a `[[fleets]]` table. `make schemas` generates it from `infra/config`."""
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
+OrganizationId = Annotated[str, StringFormat(r"o-[a-z0-9]{10,32}", "an organization id: `o-...`")]
+UnitId = Annotated[
+    str, StringFormat(r"r-[a-z0-9]{4,32}|ou-[a-z0-9]{4,32}-[a-z0-9]{8,32}", "an id: `ou-...` or `r-...`")
+]
+RoleLister = Callable[[str], Iterable[str]]
+"""Returns the reader role ARNs of the accounts in an organization or unit."""
 
 
 class SourceSettings(BaseModel):
@@ -63,8 +77,14 @@ class FleetDefinition(SourceSettings):
     name: str = ""
     profile: ShortString | None = None
     """AWS profile for `driftwarden drift --fleet`. A deployment rejects it."""
+    organization_id: OrganizationId | None = None
+    """Scan the active accounts of this organization, through the roles that `make deploy` creates in them."""
+    units: list[UnitId] = []
+    """Limit the organization to these organizational units and the units below them."""
+    revert_units: list[UnitId] = []
+    """The units, or the root, whose accounts get a revert role. Required to revert in an organization."""
     role_arns: list[RoleArn] = []
-    """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
+    """Reader roles in other accounts. Without these or an organization, this account is scanned."""
     regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the regions to scan."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
@@ -76,7 +96,12 @@ class FleetDefinition(SourceSettings):
 
     @property
     def is_remote(self) -> bool:
-        return bool(self.role_arns)
+        return bool(self.role_arns or self.organization_id)
+
+    @property
+    def parents(self) -> list[str]:
+        """The ids of the units whose accounts are scanned, or else of the organization, if any."""
+        return self.units or ([self.organization_id] if self.organization_id else [])
 
     @property
     def kinds(self) -> tuple[SourceKind, ...]:
@@ -123,7 +148,7 @@ class StateSource:
     """A state bucket or an account's CloudFormation, the credentials to read it, and a filter on its stacks.
 
     Attributes:
-        is_required: False if the fleet names no source, so that its accounts need not use this one.
+        is_required: False if the account need not use this source: the fleet names none, or an organization.
         include: `(name, region)` glob pairs.
         exclude: Name globs.
         owners: `(name glob, owner)` pairs. The first match wins.
@@ -183,37 +208,43 @@ def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
     )
 
 
-def read_sources(path: Path) -> list[StateSource]:
+def read_sources(path: Path, list_roles: RoleLister = lambda _: ()) -> list[StateSource]:
     """Read the state sources of a TOML file: fleets first, then listed stacks.
 
     Raises:
-        ConfigurationError: The file is unreadable or invalid.
+        ConfigurationError: The file is unreadable or invalid, or `list_roles` failed.
     """
     file = read_toml(path, _ConfigFile, example=EXAMPLE_PATH)
-    return [*_iter_fleet_sources(file), *_iter_stack_sources(file)]
+    return [*_iter_fleet_sources(file, list_roles), *_iter_stack_sources(file)]
 
 
-def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[StateSource]:
+def build_fleet_sources(
+    fleet: Mapping[str, Any], defaults: Mapping[str, Any], list_roles: RoleLister = lambda _: ()
+) -> list[StateSource]:
     """Return one state source per role and source of a fleet.
 
     Args:
         fleet: One `[[fleets]]` table, with its TOML keys.
         defaults: The `[defaults]` table.
+        list_roles: Called for each of the fleet's `parents`.
 
     Raises:
         pydantic.ValidationError: A table is invalid.
     """
-    return [*_iter_fleet_sources(_ConfigFile.model_validate({"defaults": defaults, "fleets": [fleet]}))]
+    file = _ConfigFile.model_validate({"defaults": defaults, "fleets": [fleet]})
+    return [*_iter_fleet_sources(file, list_roles)]
 
 
-def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
+def _iter_fleet_sources(file: _ConfigFile, list_roles: RoleLister) -> Iterator[StateSource]:
     for table in file.fleets:
         fleet = table.inherit(file.defaults, SourceSettings.model_fields)
-        role_arns: list[str | None] = [*fleet.role_arns] or [None]
-        for role_arn, kind in product(role_arns, fleet.kinds):
+        named = {role.split(":")[4] for role in fleet.role_arns}
+        members = {role for parent in fleet.parents for role in list_roles(parent)}
+        roles = [*fleet.role_arns, *sorted(role for role in members if role.split(":")[4] not in named)]
+        for role_arn, kind in product(roles if fleet.is_remote else [None], fleet.kinds):
             yield StateSource(
                 kind=kind,
-                is_required=fleet.source is not None,
+                is_required=fleet.source is not None and role_arn not in members,
                 fleet=fleet.name,
                 profile=fleet.profile,
                 role_arn=role_arn,

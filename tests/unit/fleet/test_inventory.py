@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import (
+    DiscoveryFailure,
     FleetMember,
     InventoryChanges,
+    MemberAccounts,
     StackInventory,
     group_by_region,
     refresh_inventory,
@@ -26,16 +27,16 @@ def make_sources(**overrides: object) -> list[StateSource]:
 
 
 def discover(states: States, before: StackInventory | None = None, **overrides: object) -> InventoryChanges:
-    """Run discovery. A string in place of an account's stacks is raised as an error."""
+    """Run discovery. A string in place of an account's stacks is an error."""
 
     def list_stacks(source: StateSource) -> StackListing:
         listing = states[str(source.role_arn).split(":")[4]]
-        if isinstance(listing, str):
-            raise ConfigurationError(listing)
-        return StackListing(listing)
+        return StackListing((), {"": listing}) if isinstance(listing, str) else StackListing(listing)
 
     previous = before.mark_alerted() if before else StackInventory(fleet="shops")
-    return refresh_inventory("shops", make_sources(**overrides), list_stacks, previous)
+    return refresh_inventory(
+        {s: list_stacks(s) for s in make_sources(**overrides)}, previous, MemberAccounts()
+    )
 
 
 def make_ref(name: str, region: str = "eu-west-1") -> StackRef:
@@ -114,7 +115,7 @@ def test_state_without_region_does_not_affect_others() -> None:
 def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     both = [*make_sources(state_bucket="one"), *make_sources(state_bucket="two")]
     changes = refresh_inventory(
-        "shops", both, lambda _: StackListing([make_ref("Shop")]), StackInventory(fleet="shops")
+        dict.fromkeys(both, StackListing([make_ref("Shop")])), StackInventory(fleet="shops"), MemberAccounts()
     )
     assert [member.state_bucket for member in changes.discovered] == ["one", "one"]
     assert [failure.reason for failure in changes.new_failures] == [
@@ -122,18 +123,37 @@ def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     ] * 2
 
 
-def test_failure_reason_is_redacted() -> None:
-    def fails(_: StateSource) -> StackListing:
-        raise ConfigurationError("token hunter2-hunter2")
+class TestRegions:
+    DENIED = "cloudformation:ListStacks in sa-east-1 failed (AccessDenied)."
+    source = make_sources(source="cloudformation")[0]
 
-    changes = refresh_inventory(
-        "shops",
-        make_sources(),
-        fails,
-        StackInventory(fleet="shops"),
-        redact=lambda text: text.replace("hunter2-hunter2", "***"),
-    )
-    assert b"hunter2" not in changes.inventory.to_json_bytes()
+    def refresh(self, before: StackInventory, problems: dict[str, str], *stacks: str) -> InventoryChanges:
+        """Run discovery for stacks that are each named after their region."""
+        refs = [StackRef(region, region, SourceKind.CLOUDFORMATION) for region in stacks]
+        return refresh_inventory(
+            {self.source: StackListing(refs, problems)}, before.mark_alerted(), MemberAccounts()
+        )
+
+    def test_denied_region_keeps_its_stacks_and_hides_no_other_removal(self) -> None:
+        first = self.refresh(StackInventory(fleet="shops"), {}, "sa-east-1", "eu-west-1")
+        second = self.refresh(first.inventory, {"sa-east-1": self.DENIED})
+        assert [stack.region for stack in second.removed] == ["eu-west-1"]
+        assert [member.region for member in second.destroyed] == ["eu-west-1"]
+        assert [(m.region, m.is_unlisted) for m in second.inventory.members] == [("sa-east-1", True)]
+
+    def test_each_region_alerts_once_and_again_only_after_it_recovered(self) -> None:
+        inventory, alerted = StackInventory(fleet="shops"), []
+        for regions in (["a"], ["a", "b"], [""], ["a", "b"], ["b"], ["a", "b"]):
+            changes = self.refresh(inventory, dict.fromkeys(regions, "denied"))
+            inventory = changes.inventory
+            alerted.append([gap.source.removeprefix(str(self.source)) for gap in changes.new_failures])
+        assert alerted == [[", region a"], [", region b"], [""], [], [], [", region a"]]
+
+    def test_region_that_the_previous_release_alerted_is_not_alerted_again(self) -> None:
+        before = StackInventory(
+            fleet="shops", gaps=[DiscoveryFailure(source=str(self.source), reason=self.DENIED)]
+        )
+        assert not self.refresh(before, {"sa-east-1": self.DENIED}).needs_notification
 
 
 def test_inventory_round_trips() -> None:

@@ -58,7 +58,7 @@ class _StateCheck:
                 return None
             listing = list_source_stacks(source, clients)
         except DriftwardenError as error:
-            listing = StackListing((), [str(error)])
+            listing = StackListing((), {"": str(error)})
         for problem in listing.errors:
             self._session.out.warn(f"stacks destroyed since their last scan may still be listed. {problem}")
         return None if listing.errors else set(listing.refs)

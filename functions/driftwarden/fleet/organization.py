@@ -1,0 +1,58 @@
+"""Lists the accounts of an organization or of its organizational units."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Any, Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+
+READER_ROLE_NAME: Final = "driftwarden-reader"
+"""Name of the reader role in the member account template."""
+
+
+def list_member_roles(clients: Clients, parent: str, expected: Collection[str] = ()) -> list[str]:
+    """Return the sorted reader role ARNs of the active accounts below an organization, root or unit.
+
+    Args:
+        clients: Clients for the management account or a delegated administrator.
+        parent: Id of the organization, its root or an organizational unit.
+        expected: The result of an earlier call. If a role is missing, the accounts are listed again,
+            because a listing can miss an account that is being moved between units.
+
+    Raises:
+        ConfigurationError: A request failed.
+    """
+    try:
+        partition = clients.retrying_client("organizations").meta.partition
+        accounts = iter_active_accounts(clients, parent)
+        roles = {f"arn:{partition}:iam::{account['Id']}:role/{READER_ROLE_NAME}" for account in accounts}
+    except AWS_ERRORS as error:
+        raise ConfigurationError(
+            f"The accounts of {parent} could not be listed ({format_aws_error(error)}). Check the id, and "
+            "that this is the management account or a delegated administrator."
+        ) from error
+    return sorted(roles if roles.issuperset(expected) else roles.union(list_member_roles(clients, parent)))
+
+
+def iter_active_accounts(clients: Clients, parent: str = "") -> Iterator[dict[str, Any]]:
+    """Yield each active `Account` of a unit and the units below it, or else of the whole organization.
+
+    Requests are sequential, because the whole organization shares a quota of a few per second.
+    """
+    is_unit = parent.startswith("ou-")
+    operation, request = (
+        ("list_accounts_for_parent", {"ParentId": parent}) if is_unit else ("list_accounts", {})
+    )
+    for page in clients.get_paginator("organizations", operation).paginate(**request):
+        # The field is optional. An account in an unknown state may be in use.
+        yield from (account for account in page["Accounts"] if account.get("State", "ACTIVE") == "ACTIVE")
+    if is_unit:
+        pages = clients.get_paginator("organizations", "list_organizational_units_for_parent").paginate(
+            **request
+        )
+        for unit in pages.search("OrganizationalUnits[].Id"):
+            yield from iter_active_accounts(clients, unit)

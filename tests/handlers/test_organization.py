@@ -1,0 +1,164 @@
+"""Fleets whose accounts come from AWS Organizations."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from coordinate_fleet import listings
+from driftwarden.fleet import inventory
+from driftwarden.secrets.redact import Redactor
+from tests.handlers.test_coordinate_fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness
+
+ORGANIZATION, SHOPS, NESTED, OTHER = (
+    "o-a1b2c3d4e5",
+    "ou-ab12-shops111",
+    "ou-ab12-nested11",
+    "ou-ab12-other111",
+)
+FIRST, SECOND = ACCOUNTS
+
+
+class Organization:
+    """Responds to Organizations requests, and denies the roles of some accounts.
+
+    Attributes:
+        accounts: The unit and state of each account.
+        moving: Accounts that the next listing misses.
+    """
+
+    def __init__(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.fleet = fleet
+        self.accounts = {FIRST: (SHOPS, "ACTIVE"), SECOND: (NESTED, "ACTIVE")}
+        self.moving: set[str] = set()
+        self.denied: set[str] = set()
+        self.error = ""
+        send = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
+            if operation == "AssumeRole" and request["RoleArn"].split(":")[4] in self.denied:
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": SECRET}}, operation)
+            if client.meta.service_model.service_name == "organizations":
+                return self._respond(operation, request.get("ParentId"))
+            return send(client, operation, request)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+    def _respond(self, operation: str, parent: str | None) -> dict[str, Any]:
+        if self.error:
+            raise ClientError({"Error": {"Code": self.error, "Message": SECRET}}, operation)
+        if operation == "ListOrganizationalUnitsForParent":
+            return {"OrganizationalUnits": [{"Id": NESTED}] if parent == SHOPS else []}
+        found = {key: state for key, (unit, state) in self.accounts.items() if parent in (None, unit)}
+        missed, self.moving = self.moving, self.moving - found.keys()
+        return {
+            "Accounts": [{"Id": key, "State": state} for key, state in found.items() if key not in missed]
+        }
+
+    def discover(self) -> list[str]:
+        """Run the steps up to the discovery as the state machine does, and return each scan's account."""
+        fleet = self.fleet
+        fleet.event_overrides = {
+            "watchedParents": fleet.table.get("units", [ORGANIZATION]),
+            "watchedAccounts": [],
+        }
+        fleet.event_overrides |= fleet.run_step("accounts")
+        for shard in fleet.event_overrides["shards"]:
+            fleet.event_overrides["shard"] = shard
+            fleet.run_step("list")
+        regions = map(json.loads, fleet.harness.body(fleet.run_step("discover")["regions"]).splitlines())
+        scans = (line for region in regions for line in fleet.harness.body(region["key"]).splitlines())
+        return sorted(json.loads(scan)["roleArn"].split(":")[4] for scan in scans)
+
+    def receive_alerts(self) -> list[dict[str, Any]]:
+        return [json.loads(alert["Message"]) for alert in self.fleet.harness.alerts()]
+
+
+@pytest.fixture
+def organization(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Organization:
+    """Two accounts with one stack each. The second is in a nested unit."""
+    monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
+    monkeypatch.setattr(listings, "_SOURCES_PER_SHARD", 1)
+    fleet = FleetHarness(harness)
+    fleet.table = {"name": "shops", "source": "cdkd", "organization_id": ORGANIZATION, "units": [SHOPS]}
+    for account in ACCOUNTS:
+        fleet.deploy(account, "Shop")
+    return Organization(fleet, monkeypatch)
+
+
+def test_an_account_is_scanned_while_it_is_active_and_below_the_unit(organization: Organization) -> None:
+    organization.accounts[SECOND] = (OTHER, "ACTIVE")
+    assert organization.discover() == [FIRST]
+    report = organization.fleet.harness.report(organization.fleet.run_step("summarize")["report"])
+    assert [item["account"] for item in report["unwatched"]] == [SECOND]
+    organization.accounts[SECOND] = (NESTED, "ACTIVE")
+    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    organization.accounts[FIRST] = (SHOPS, "SUSPENDED")
+    assert organization.discover() == [SECOND]
+    (alert,) = organization.receive_alerts()
+    assert (alert["vanished"], alert["unreadable"]) == ([f"Shop in us-east-1 of account {FIRST}"], [])
+
+
+def test_an_empty_organization_does_not_scan_the_hub(organization: Organization) -> None:
+    del organization.fleet.table["units"]
+    organization.accounts.clear()
+    boto3.client("cloudformation").create_stack(
+        StackName="Hub", TemplateBody=json.dumps({"Resources": {"Queue": {"Type": "AWS::SQS::Queue"}}})
+    )
+    organization.fleet.table |= {"source": "cloudformation", "regions": ["us-east-1"]}
+    assert (organization.discover(), organization.receive_alerts()) == ([], [])
+
+
+def test_a_failed_or_incomplete_listing_removes_no_account(organization: Organization) -> None:
+    organization.discover()
+    organization.moving = {SECOND}
+    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    organization.error = "TooManyRequestsException"
+    assert organization.discover() == organization.discover() == [FIRST, SECOND]
+    (alert,) = organization.receive_alerts()
+    assert (alert["vanishedCount"], alert["unreadableCount"]) == (0, 1)
+
+
+def test_a_new_account_alerts_once_after_the_stack_set_had_time(
+    organization: Organization, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    del organization.fleet.table["source"]
+    organization.fleet.table["regions"] = ["us-east-1"]
+    organization.denied = {SECOND}
+    assert (organization.discover(), organization.receive_alerts()) == ([FIRST], [])
+    assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["gaps"]) == 1
+    monkeypatch.setattr(inventory, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    organization.discover()
+    organization.discover()
+    (alert,) = organization.receive_alerts()
+    assert alert["unreadableCount"] == 1
+    assert SECOND in alert["unreadable"][0]
+
+
+def test_stacks_of_an_unreadable_account_do_not_keep_the_alarm_on(organization: Organization) -> None:
+    organization.discover()
+    organization.denied = set(ACCOUNTS)
+    organization.discover()
+    assert organization.fleet.run_step("summarize")["totals"]["notScanned"] == 2
+    (metrics,) = organization.fleet.harness.metrics()
+    assert (metrics["StacksNotScanned"], metrics["PlacesNotRead"]) == ([0], [2])
+
+
+def test_stored_errors_are_redacted(organization: Organization, monkeypatch: pytest.MonkeyPatch) -> None:
+    organization.discover()
+    monkeypatch.setattr(Redactor, "sanitize_text", lambda _, text: text.replace(SECRET, "***"))
+    organization.denied, organization.error = {SECOND}, "AccessDeniedException"
+    organization.discover()
+    for key in (
+        "runs/shops/run-0/accounts.json",
+        "runs/shops/run-0/listings/1.json",
+        "fleets/shops/inventory.json",
+    ):
+        assert "***" in organization.fleet.harness.body(key)
+        assert SECRET not in organization.fleet.harness.body(key)
