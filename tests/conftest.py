@@ -10,6 +10,7 @@ import html
 import logging
 import os
 import re
+import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -57,9 +58,18 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 def pytest_collection_finish() -> None:
     """Exclude long-lived objects from garbage collection, which saves a quarter of the run time."""
     install_moto_caches()
+    _add_empty_event_history()
     gc.collect()
     gc.freeze()
     gc.set_threshold(100_000, 50)
+
+
+def _add_empty_event_history() -> None:
+    """Moto lacks cloudtrail:LookupEvents, which `explain` calls for each drifted resource."""
+    if "moto" in sys.modules:
+        from moto.cloudtrail.responses import CloudTrailResponse
+
+        CloudTrailResponse.lookup_events = lambda _: '{"Events": []}'  # type: ignore[attr-defined]
 
 
 def pytest_sessionfinish() -> None:
@@ -83,9 +93,10 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 @pytest.fixture(autouse=True)
 def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
-    monkeypatch.setattr(
-        "driftwarden.state.ownership.lookup.list_enabled_regions", lambda _: ["us-east-1", "eu-west-1"]
-    )
+    for module in ("state.ownership.lookup", "cli.stack_search"):
+        monkeypatch.setattr(
+            f"driftwarden.{module}.list_enabled_regions", lambda _: ["us-east-1", "eu-west-1"]
+        )
 
 
 @pytest.fixture(autouse=True)

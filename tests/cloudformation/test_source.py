@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import StateBucketError, StateConflict, StateError, StateNotFound
+from driftwarden.core.errors import StateConflict, StateError, StateNotFound
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.storage.keys import LATEST, build_latest_key, parse_stack_key
@@ -35,33 +35,13 @@ def test_account_without_cdkd_is_scanned_strictly_without_setup(account: Account
     clean = account.run("drift", "--all")
     assert (clean.status, clean.err.splitlines()[0]) == (
         0,
-        "Source: CloudFormation (the account has no cdkd state bucket)",
+        "Covered cdkd: not searched (the account has no state bucket), CloudFormation: 1 stack (us-east-1)",
     )
     account.sqs.tag_queue(QueueUrl=account.url, Tags={"added": "manually"})
     result = account.run("drift", "Shop")
     assert result.status == 1
     assert "Tags.added" in result.out
     assert "Shop/Jobs/Resource" in result.out
-
-
-def test_state_bucket_selects_cdkd_and_each_source_mentions_the_other(account: Account) -> None:
-    account.deploy_queue()
-    account.client("s3").create_bucket(Bucket="cdkd-state-123456789012")
-    assert "use --source cloudformation" in account.run("drift", "Shop").err
-    assert account.run("drift", "Shop", "--source", "cloudformation").status == 0
-    missing = account.run("drift", "Shp", "--source", "cloudformation")
-    assert "Did you mean: Shop? For a cdkd stack, use --source cdkd" in missing.err
-
-
-def test_failed_bucket_lookup_does_not_select_cloudformation(
-    account: Account, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def deny(*_: Any) -> None:
-        raise StateBucketError("denied")
-
-    account.deploy_queue()
-    monkeypatch.setattr("driftwarden.state.bucket._probe", deny)
-    assert (account.run("drift", "Shop").status, account.cfn.calls) == (1, [])
 
 
 def test_sources_have_separate_storage_keys() -> None:

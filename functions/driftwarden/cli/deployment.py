@@ -8,13 +8,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.commands.session import StackSelection
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import (
     connection_options,
     create_session,
     deployment_options,
-    stack_region_option,
+    stack_regions_option,
 )
 
 if TYPE_CHECKING:
@@ -35,7 +34,7 @@ if TYPE_CHECKING:
     type=click.Path(dir_okay=False, path_type=Path),
     help="File to create. Default: watched-stacks.toml, in infra/ if that exists.",
 )
-@stack_region_option
+@stack_regions_option
 @connection_options
 @click.pass_obj
 def init(
@@ -45,10 +44,9 @@ def init(
     stacks: tuple[str, ...],
     subscribe: tuple[str, ...],
     output: Path | None,
-    stack_region: str | None,
     **options: Any,
 ) -> int:
-    """Write a deployment configuration for the stacks of one source.
+    """Write a deployment configuration for the named stacks, or for all of both sources.
 
     It lists the secrets that the stacks reference, for you to review. No secret value is read, and an
     existing file is never overwritten.
@@ -56,14 +54,7 @@ def init(
     from driftwarden.cli.commands.init import write_config
 
     path = output or Path("infra" if Path("infra").is_dir() else ".", "watched-stacks.toml")
-    selection = StackSelection(names=stacks, all_stacks=not stacks, region=stack_region)
-    write_config(
-        create_session(redactor, options),
-        selection,
-        path,
-        prefix=options["state_prefix"],
-        subscribers=subscribe,
-    )
+    write_config(create_session(redactor, options), stacks, path, options=options, subscribers=subscribe)
     return 0
 
 

@@ -16,11 +16,15 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "drift": (
         "driftwarden drift 'Shop-*' Billing",
         "driftwarden drift --all --format sarif -o drift.sarif --fail-on high",
-        "driftwarden drift Shop --why Orders",
+        "driftwarden drift --all --stack-region all",
         "driftwarden drift Shop --revert --only Orders:Tags --dry-run",
         "driftwarden drift Shop --revert --remove-undeclared",
     ),
-    "explain": ("driftwarden explain Shop Orders --who",),
+    "explain": (
+        "driftwarden explain 3f0c6b5d6a1e-4d0f8f1d",
+        "driftwarden explain Shop/Orders --verbose",
+        "driftwarden explain Shop Orders --json",
+    ),
     "history": ("driftwarden history Shop --reports-bucket my-reports",),
     "index": ("driftwarden index --download drift-report", "driftwarden index -o index.html"),
     "init": ("driftwarden init --subscribe ops@example.com",),

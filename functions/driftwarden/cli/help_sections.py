@@ -10,15 +10,15 @@ import click
 
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Find drift": ("drift", "predeploy", "stacks"),
-    "Investigate": ("explain", "history", "read"),
+    "Investigate": ("explain", "history"),
     "Use a deployment": ("init", "doctor", "scan", "index", "revert"),
-    "Reference and tools": ("permissions", "types", "compare", "completion"),
+    "Reference and tools": ("permissions", "completion"),
 }
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--fleet", "--source", "--stack-region", "--only"),
     "What is deployed": ("--parameters", "--tags", "--change-set"),
     "What counts as drift": ("--strict", "--undeclared", "--fail-on", "--ignore-file"),
-    "Output": ("--json", "--format", "--output", "--why", "--verbose"),
+    "Output": ("--json", "--format", "--output", "--verbose"),
     "Accept or revert": (
         "--accept", "--reason", "--expires", "--revert", "--remove-undeclared", "--concurrency",
         "--dry-run", "--yes",
@@ -27,6 +27,7 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "AWS access": ("--profile", "--role-arn", "--region"),
 }  # fmt: skip
 REPLACEMENTS: Final[Mapping[str, str]] = {
+    "--who": "`explain` always shows who made the change",
     "ocsf-compliance": "use `--format ocsf`",
 }
 """What to do instead, by removed command, flag or value."""
@@ -45,7 +46,11 @@ class SectionedGroup(click.Group):
     """Lists its commands by `COMMAND_SECTIONS`, each with its whole first sentence."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        rows = {name: (name, c.get_short_help_str(_MAX_SUMMARY_LENGTH)) for name, c in self.commands.items()}
+        rows = {
+            name: (name, c.get_short_help_str(_MAX_SUMMARY_LENGTH))
+            for name, c in self.commands.items()
+            if not c.hidden
+        }
         _write_sections(formatter, rows, COMMAND_SECTIONS, "Other commands")
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -14,7 +15,9 @@ from click.core import ParameterSource
 from driftwarden.aws.clients import Clients, build_session_name
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.cli.source_selection import locate_control_bucket, select_source
+from driftwarden.cli.source_selection import locate_control_bucket
+from driftwarden.cli.stack_search import ALL_REGIONS
+from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.formats import FORMATS
 from driftwarden.scan.sources import open_source
@@ -25,6 +28,12 @@ if TYPE_CHECKING:
 
 
 F = TypeVar("F", bound=Callable[..., Any])
+
+_SCAN_OPTIONS: Final = (
+    "source", "profile", "role_arn", "region", "state_bucket", "state_prefix", "control_bucket",
+    "reports_bucket", "deployment", "ignore_file",
+)  # fmt: skip
+_REGION: Final = re.compile(r"[a-z]+(-[a-z]+)+-\d+")
 
 
 def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
@@ -37,17 +46,39 @@ def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
     return decorate
 
 
+def _check_region(context: click.Context, parameter: click.Parameter, region: str | None) -> str | None:
+    if region is not None and not _REGION.fullmatch(region):
+        choice = f", or `{ALL_REGIONS}`" if parameter.multiple else ""
+        raise click.BadParameter(f"use the name of a region, such as eu-west-1{choice}.")
+    return region
+
+
+def _check_regions(context: click.Context, parameter: click.Parameter, regions: Sequence[str]) -> list[Any]:
+    if {ALL_REGIONS, "*"} & set(regions):
+        return [ALL_REGIONS]
+    return [_check_region(context, parameter, region) for region in dict.fromkeys(regions)]
+
+
 stack_region_option = click.option(
     "--stack-region",
     metavar="REGION",
-    help="Region of the stack. Default: AWS_REGION, or for cdkd its only region.",
+    callback=_check_region,
+    help="The stack's region. Default: AWS_REGION.",
 )
 
-REPORTS_HELP: Final = "Bucket that stores reports, snapshots and finding history."
+stack_regions_option = click.option(
+    "--stack-region",
+    "regions",
+    multiple=True,
+    metavar="REGION",
+    callback=_check_regions,
+    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, and for cdkd any region.",
+)
+
 reports_option = click.option(
     "--reports-bucket",
     envvar=["DRIFTWARDEN_REPORTS_BUCKET", "REPORTS_BUCKET"],
-    help=REPORTS_HELP,
+    help="Bucket that stores reports, snapshots and finding history.",
 )
 
 
@@ -63,7 +94,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 source_option = click.option(
     "--source",
     type=click.Choice([kind.value for kind in SourceKind]),
-    help="Tool that deploys the stack. Default: cdkd if a state bucket is named or found.",
+    help="Search only the stacks of this tool. A named state bucket implies cdkd.",
 )
 
 connection_options = _combine_options(
@@ -101,6 +132,7 @@ output_option = click.option(
 fail_on_option = click.option(
     "--fail-on",
     type=click.Choice([level.value for level in SeverityLevel]),
+    callback=lambda context, parameter, value: value and SeverityLevel(value),
     help="Minimum severity that fails the run, for every kind of finding.",
 )
 
@@ -156,7 +188,7 @@ remediation_options = _combine_options(
 )
 
 
-def load_fleet(file: Path, options: dict[str, Any], session: CommandSession) -> FleetContext:
+def load_fleet(file: Path, options: Mapping[str, Any], session: CommandSession) -> FleetContext:
     """Load a fleet file. Sources without a profile or role use those from the command line."""
     from driftwarden.cli.commands.accounts import FleetContext
     from driftwarden.fleet.organization import list_member_roles
@@ -190,9 +222,9 @@ def load_fleet(file: Path, options: dict[str, Any], session: CommandSession) -> 
 def create_session(
     redactor: Redactor, options: dict[str, Any], *, as_json: bool = False, reads_stacks: bool = True
 ) -> CommandSession:
-    """Create a session from the parsed `connection_options`.
+    """Create a session from the parsed `connection_options`, without a request to AWS.
 
-    Without `reads_stacks`, no source is looked up. A fleet file, for example, names its own sources.
+    Its source is cdkd. Use `StackSearch` to find the source of the command's stacks.
     """
     out = ConsoleOutput(json=as_json, redactor=redactor)
     if options["verbose"]:
@@ -200,16 +232,21 @@ def create_session(
     if options["region"]:
         out.warn("--region is deprecated; set AWS_REGION or use a profile.")
     clients = Clients(region=options["region"], profile=options["profile"], role_arn=options["role_arn"])
-    store = select_source(clients, options, out) if reads_stacks else open_source(SourceKind.CDKD, clients)
+    store = open_source(
+        SourceKind.CDKD, clients, state_bucket=options["state_bucket"], state_prefix=options["state_prefix"]
+    )
     return CommandSession(store=store, clients=clients, redactor=redactor, out=out)
 
 
-def list_scan_arguments() -> tuple[str, ...]:
+def resolve_format(output_format: str | None, *, as_json: bool) -> str:
+    """Return the output format that `--format` and `--json` select."""
+    if as_json and output_format not in (None, "json"):
+        raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
+    return "json" if as_json else output_format or "text"
+
+
+def list_scan_arguments(names: Sequence[str] = _SCAN_OPTIONS) -> tuple[str, ...]:
     """Return the options of the running command that select the account, the storage and the rules."""
     context = click.get_current_context()
-    names = (
-        "source", "profile", "role_arn", "region", "state_bucket", "state_prefix", "control_bucket",
-        "reports_bucket", "deployment", "ignore_file",
-    )  # fmt: skip
     given = [name for name in names if context.get_parameter_source(name) is ParameterSource.COMMANDLINE]
     return tuple(f"--{name.replace('_', '-')}={context.params[name]}" for name in given)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import click
@@ -17,10 +16,10 @@ from driftwarden.cli.options import (
     json_option,
     output_option,
     reports_option,
+    resolve_format,
     stack_region_option,
 )
-from driftwarden.core.errors import UsageError
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.model import SourceKind
 from driftwarden.secrets import Redactor
 
 
@@ -61,17 +60,20 @@ def predeploy(redactor: Redactor, /, *, as_json: bool, output_format: str | None
 
     Exit status: 0 no edit is at risk, 1 an edit is at risk, 2 that could not be determined.
     """
-    from driftwarden.cli.commands.predeploy import CheckRequest, print_check, read_new_stacks, run_check
+    from driftwarden.cli.commands.predeploy import (
+        CheckRequest,
+        print_check,
+        read_new_stacks,
+        run_check,
+        select_source,
+    )
 
-    if as_json and output_format not in (None, "json"):
-        raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
-    output_format = "json" if as_json else output_format or "text"
+    output_format = resolve_format(output_format, as_json=as_json)
     request = CheckRequest(**{name: options[name] for name in CheckRequest.__dataclass_fields__})
     local = read_new_stacks(request)
     if request.change_set:
         options["source"] = options["source"] or SourceKind.CLOUDFORMATION
     session = create_session(redactor, options, as_json=output_format != "text")
+    session = select_source(session, request, local, options)
     stacks = run_check(session, request, local)
-    output_file: Path | None = options["output_file"]
-    fail_on = SeverityLevel(options["fail_on"]) if options["fail_on"] else None
-    return print_check(session, stacks, output_format, output_file, fail_on)
+    return print_check(session, stacks, output_format, options["output_file"], options["fail_on"])

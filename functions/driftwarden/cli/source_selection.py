@@ -1,62 +1,42 @@
-"""Chooses the source of a command's stacks, and finds the control bucket of CloudFormation stacks."""
+"""Opens a source of stacks for a command, and finds the control bucket of CloudFormation stacks."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from functools import partial
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
-from driftwarden.core.errors import (
-    ConfigurationError,
-    StateBucketNotFound,
-    StateError,
-    StateNotFound,
-    UsageError,
-)
+from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound
 from driftwarden.core.model import SourceKind
 from driftwarden.scan.sources import open_source
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.cloudformation.description import StackDescription
-from driftwarden.state.source import StackSource
 
 
-def select_source(clients: Clients, options: Mapping[str, Any], out: ConsoleOutput) -> StackSource:
-    """Open the source in `--source`, else cdkd if a state bucket is named or found, else CloudFormation.
+def switch_source(session: CommandSession, kind: SourceKind, options: Mapping[str, Any]) -> CommandSession:
+    """Return the session with the stacks, acceptances and ignore rules of one source.
 
     Raises:
-        StateError: The lookup of the state bucket failed. Only a missing bucket selects CloudFormation.
         ConfigurationError: The command writes, and the deployment's acceptances could not be located.
-        UsageError: A control bucket is named for cdkd stacks.
     """
-    open_kind = partial(
-        open_source,
-        clients=clients,
+    bucket, owner = None, None
+    if kind is SourceKind.CLOUDFORMATION:
+        bucket, owner = locate_control_bucket(session.clients, options, session.out)
+    store = open_source(
+        kind,
+        session.clients,
         state_bucket=options["state_bucket"],
         state_prefix=options["state_prefix"],
+        control_bucket=bucket,
+        control_clients=owner,
     )
-    if options["source"] != SourceKind.CLOUDFORMATION:
-        cdkd = open_kind(SourceKind.CDKD)
-        if options["source"] or _detect_cdkd(cdkd, options["state_bucket"], out):
-            if options["control_bucket"]:
-                raise UsageError("--control-bucket requires --source cloudformation.")
-            return cdkd
-    bucket, owner = locate_control_bucket(clients, options, out)
-    return open_kind(SourceKind.CLOUDFORMATION, control_bucket=bucket, control_clients=owner)
-
-
-def _detect_cdkd(cdkd: StackSource, named_bucket: str | None, out: ConsoleOutput) -> bool:
-    try:
-        bucket = named_bucket or cdkd.control.bucket.name
-    except StateBucketNotFound:
-        out.print_note("Source: CloudFormation (the account has no cdkd state bucket)")
-        return False
-    out.print_note(f"Source: cdkd (state bucket {bucket})")
-    return True
+    return replace(session, store=store)
 
 
 def locate_control_bucket(

@@ -1,4 +1,4 @@
-"""Argument parsing for the `history`, `explain` and `index` commands."""
+"""Argument parsing for the `history` and `index` commands."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from driftwarden.cli.commands.session import load_ignore_rules
 from driftwarden.cli.options import (
     connection_options,
     create_session,
@@ -18,9 +17,8 @@ from driftwarden.cli.options import (
     reports_option,
     stack_region_option,
 )
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.errors import UsageError
-from driftwarden.scan.stack import ScanSettings
 
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
@@ -49,54 +47,11 @@ def history(
 
     session = create_session(redactor, options, as_json=as_json)
     bucket = scanner_data.require_reports_bucket(session, reports_bucket, options["deployment"])
-    return triage.print_history(session, stack, stack_region=stack_region, reports_bucket=bucket)
-
-
-@click.command()
-@click.argument("stack", metavar="STACK|ID")
-@click.argument("logical_id", default="")
-@stack_region_option
-@reports_option
-@deployment_option
-@click.option("--who", is_flag=True, help="Look up who made the change (cloudtrail:LookupEvents).")
-@connection_options
-@click.pass_obj
-def explain(
-    redactor: Redactor,
-    /,
-    *,
-    stack: str,
-    logical_id: str,
-    stack_region: str | None,
-    reports_bucket: str | None,
-    who: bool,
-    **options: Any,
-) -> int:
-    """Show one resource's drift, severity, history, next steps and narrowest ignore rules.
-
-    Name a stack and a logical id, or the id of one of the resource's findings.
-    """
-    from driftwarden.cli.commands import scanner_data, triage
-
-    session = create_session(redactor, options)
-    settings = ScanSettings(undeclared="drift", strict=True, ignore=load_ignore_rules(session, None))
-    bucket = scanner_data.find_reports_bucket(session, reports_bucket, options["deployment"])
-    repeated = {
-        "--deployment": None if options["deployment"] == DEFAULT_DEPLOYMENT else options["deployment"],
-        "--profile": options["profile"],
-        "--role-arn": options["role_arn"],
-        "--reports-bucket": reports_bucket,
-        "--control-bucket": options["control_bucket"],
-    }
-    return triage.explain_resource(
+    return triage.print_history(
         session,
         stack,
-        logical_id,
-        stack_region=stack_region,
-        settings=scanner_data.add_snapshots(session, settings, bucket),
-        reports_bucket=bucket,
-        extra_options=[word for flag, value in repeated.items() if value for word in (flag, value)],
-        who=who,
+        StackSearch(session, {**options, "regions": [stack_region] if stack_region else []}, [stack]),
+        bucket,
     )
 
 

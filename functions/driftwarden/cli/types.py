@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
 
 
-@click.command()
+@click.command(hidden=True)
 @click.argument("types", nargs=-1)
 @json_option
 @click.pass_obj

@@ -69,3 +69,14 @@ def find_logical_id(name: str, paths: Mapping[str, str]) -> str:
     if len(matches) > 1:
         raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")
     return matches[0] if matches else name
+
+
+def find_selector(text: str, paths: Mapping[str, str]) -> str:
+    """Convert `CONSTRUCT_PATH[:PATH]` to `LOGICAL_ID[:PATH]`, or return "" if no resource has that path.
+
+    Both parts can contain colons, so the longest construct path that exists is used.
+    """
+    for end in range(len(text), 0, -1):
+        if text[end : end + 1] in ("", ":") and (found := find_logical_id(text[:end], paths)) in paths:
+            return found + text[end:]
+    return ""

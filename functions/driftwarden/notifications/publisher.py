@@ -288,22 +288,8 @@ class ReportPublisher:
         )
 
     def _find_actors(self, history: FindingHistory, attribute: AttributeChanges) -> dict[str, ChangeActor]:
-        """Attribute new findings. CloudTrail fields are untrusted and may contain secrets."""
-        redact = self._redactor.sanitize_text
-        return {
-            logical_id: ChangeActor(
-                person=redact(attribution.event.person),
-                role=redact(attribution.event.role),
-                tool=attribution.event.tool,
-                event=redact(attribution.event.name),
-                time=redact(attribution.event.time),
-                certainty=attribution.certainty,
-                url=redact(attribution.event.url),
-            )
-            for logical_id, attribution in attribute(
-                list_unattributed(history), parse_timestamp(history.updated_at)
-            ).items()
-        }
+        attributions = attribute(list_unattributed(history), parse_timestamp(history.updated_at))
+        return {name: found.to_actor(self._redactor.sanitize_text) for name, found in attributions.items()}
 
     def _publish_alert(self, message: Alert) -> DriftwardenError | None:
         from driftwarden.notifications.sinks.sns import publish_to_owner

@@ -66,7 +66,7 @@ class StackCommands:
         """Return the step that looks up a resource's changes in CloudTrail."""
         return NextStep(
             f"To see who changed {logical_id}, and the narrowest rule that ignores the change",
-            self._format("explain", logical_id, "--who"),
+            self._format("explain", logical_id),
         )
 
     def build_history_step(self) -> NextStep:

@@ -48,6 +48,10 @@ class Explanation(NamedTuple):
     source: str = ""
     evidence: str = ""
 
+    def __str__(self) -> str:
+        origin = ": ".join(filter(None, (self.source, self.evidence)))
+        return f"{self.path}: {self.verdict}. {self.rule}{origin and f' [{origin}]'}"
+
     def to_json(self) -> dict[str, object]:
         """Return the object that `--why --json` prints."""
         fields = {"path": self.path, "decision": self.verdict.value, "accepted": self.verdict.is_accepted}

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from fnmatch import fnmatchcase
+from itertools import compress
 
+from driftwarden.core.construct_paths import has_default_name
 from driftwarden.core.errors import StateNotFound, UsageError
 from driftwarden.core.formatting.names import format_stack_name, format_untrusted
 from driftwarden.core.model import StackRef
+from driftwarden.state.source import StackSource
 
 _MAX_LISTED = 20
 _MAX_SUGGESTED = 5
+_MAX_CONCURRENT_TEMPLATES = 8
 
 
 def select_stacks(
@@ -44,7 +49,7 @@ def select_stacks(
     if all_stacks:
         return _filter_by_region(stacks, region)
     selected: dict[StackRef, None] = {}
-    for name in names or (_get_only_name(stacks),):
+    for name in names or (get_only_name(stacks),):
         matches = (
             _select_by_pattern(stacks, name, region)
             if is_pattern(name)
@@ -54,6 +59,21 @@ def select_stacks(
             descendants = sorted(ref for ref in stacks if ref.is_nested_in(match)) if nested else []
             selected.update(dict.fromkeys([match, *descendants]))
     return tuple(selected)
+
+
+def search_templates(
+    source: StackSource, refs: Sequence[StackRef], path: str, matches: Callable[[Mapping[str, str]], bool]
+) -> list[StackRef]:
+    """Return the stacks whose construct paths, by logical id, satisfy `matches`.
+
+    Each stack costs a request, so those that the CDK would name after `path` are tried first.
+    """
+    with ThreadPoolExecutor(_MAX_CONCURRENT_TEMPLATES) as pool:
+        for is_likely in (True, False):
+            group = [ref for ref in refs if has_default_name(ref, path) is is_likely]
+            if found := list(compress(group, map(matches, pool.map(source.get_construct_paths, group)))):
+                return found
+    return []
 
 
 def is_pattern(name: str) -> bool:
@@ -80,7 +100,9 @@ def _filter_by_region(stacks: Sequence[StackRef], region: str | None) -> tuple[S
     return matches
 
 
-def _get_only_name(stacks: Sequence[StackRef]) -> str:
+def get_only_name(stacks: Sequence[StackRef]) -> str:
+    """Return the name of the only root stack, apart from the CDK's. Raises UsageError if there are more."""
+    stacks = [ref for ref in stacks if not ref.is_centrally_managed] or stacks
     known = set(stacks)
     roots = [
         ref

@@ -53,6 +53,10 @@ class StackSource(Protocol):
     ) -> tuple[StackRef, ...]:
         """Resolve command-line stack names. See `select_stacks` for the rules and errors."""
 
+    def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
+        """Return the construct paths of a stack's resources by logical id. cdkd's state has none."""
+        return {}
+
     def load(self, ref: StackRef) -> StackState:
         """Load a stack's declared resources and their acceptances.
 

@@ -157,7 +157,7 @@ def test_invalid_state_prints_single_line_error(run: CliRunner, body: bytes) -> 
     put_state("Shop", {}, body=body)
     result = run("drift", "Shop")
     assert result.status == 1
-    _source, error = result.err.splitlines()
+    (error,) = result.err.splitlines()
     assert error.startswith("error: ")
     assert "Traceback" not in result.err
 
@@ -361,7 +361,7 @@ def test_invalid_bucket_prints_one_short_error(run: CliRunner, name: str) -> Non
     result = run("drift", "--json", "--state-bucket", name)
     assert result.status == 1
     assert result.out == ""
-    _source, error = result.err.splitlines()
+    (error,) = result.err.splitlines()
     assert error.startswith("error: ")
     assert len(error) < 300
 

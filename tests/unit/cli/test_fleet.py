@@ -94,7 +94,7 @@ def test_same_stack_name_in_two_accounts_is_distinct(
 ) -> None:
     result = run("drift", "--all", "--fleet", fleet_file(BOTH), "--json")
     assert _summarize(result.reports) == [(ACCOUNT, "Billing", 0), (ACCOUNT, "Shop", 0), (OTHER, "Shop", 1)]
-    assert (result.status, result.err) == (1, "")
+    assert (result.status, result.err) == (1, "Covered 3 stack(s) in 2 account(s) of the fleet file\n")
     text = run("drift", "Shop", "--fleet", fleet_file(BOTH)).out
     assert f"Shop ({REGION}, account {ACCOUNT}): no drift" in text
     assert f"Shop ({REGION}, account {OTHER}): 1 resource drifted" in text
@@ -157,7 +157,7 @@ def test_unreadable_bucket_warns_and_continues(
     result = run("drift", "--all", "--fleet", fleet_file(missing_fleet + BOTH), "--json")
     assert len(result.reports) == 3
     assert result.status == 1
-    (line,) = result.err.splitlines()
+    line, _coverage = result.err.splitlines()
     assert "fleet gone, bucket no-such-bucket: none of its stacks was scanned. There is no state" in line
 
 

@@ -34,7 +34,7 @@ def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner)
     put_state("Shop~Child", build_resources("ssm:/shop/token:1"))
     put_state("Shopping", {}, region="eu-west-1")
     result = run("init", "--subscribe", "ops@example.com")
-    assert (result.status, result.err) == (0, CDKD_NOTE)
+    assert (result.status, result.err) == (0, CDKD_NOTE.replace("1 stack", "3 stacks"))
     shop, other = load_config(CONFIG).stacks
     assert shop.secrets == [secret["ARN"], f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/shop/token"]
     assert shop.secret_kms_key_arns == [key["Arn"]]

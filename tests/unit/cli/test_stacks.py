@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.cli import CDKD_NOTE
 from tests.unit.cli.conftest import REGION, CliRunner, build_queue_state, create_queue, put_state
 
 
@@ -16,7 +15,7 @@ def three_stacks(aws: None) -> None:
 
 def test_lists_stacks_with_region(run: CliRunner) -> None:
     result = run("stacks")
-    assert (result.status, result.err) == (0, CDKD_NOTE)
+    assert (result.status, result.err) == (0, "")
     assert result.out.splitlines() == [f"{name} ({REGION})" for name in ("Billing", "Shop-api", "Shop-web")]
 
 

@@ -18,8 +18,7 @@ from driftwarden.reports.history.model import FindingHistory, FindingState, Trac
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.events import Attribution, WriteEvent
-from driftwarden.scan.attribution.lookup import LookupResult
-from tests.support.cli import CDKD_NOTE
+from driftwarden.scan.attribution.lookup import EventHistory, LookupResult
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 WRITE_EVENT = WriteEvent(
@@ -90,7 +89,7 @@ class TestHistory:
         )
         result = run("history", "Shop", "--reports-bucket", "reports")
         lines = result.out.splitlines()
-        assert (result.status, result.err) == (0, CDKD_NOTE)
+        assert (result.status, result.err) == (0, "")
         assert lines.index("  OPEN") < lines.index("  CLOSED")
         assert "    high: Queue (AWS::SQS::Queue) VisibilityTimeout [D-QUEUE]" in lines
         expected = "persisting since 2026-03-02T08:00:00Z, first seen 2026-03-01T08:00:00Z, seen 6 times"
@@ -126,9 +125,16 @@ class TestExplain:
             "medium: behaviour may differ [G5]",
             "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
             "drift Shop --strict --accept --only Queue:VisibilityTimeout --stack-region us-east-1",
-            "driftwarden explain Shop Queue --who",
         ):
             assert expected in result.out
+
+    def test_json_and_read_print_the_live_properties(self, run: CliRunner) -> None:
+        result = run("explain", "Shop", "Queue", "--json")
+        assert result.reports["VisibilityTimeout"] == 77
+        assert run("read", "Shop", "Queue").out == result.out
+
+    def test_verbose_lists_the_decisions(self, run: CliRunner) -> None:
+        assert "VisibilityTimeout: drift" in run("explain", "Shop", "Queue", "--verbose").out
 
     def test_needs_no_reports_bucket(self, run: CliRunner) -> None:
         result = run("explain", "Shop", "Queue")
@@ -142,23 +148,22 @@ class TestExplain:
             (LookupResult(), "no matching CloudTrail event"),
             (
                 LookupResult(attribution=Attribution(event=WRITE_EVENT, certainty="exact")),
-                "ann\\u001b@shop as Admin, SetQueueAttributes at 2026-03-01T11:00:00Z, by console",
+                "ann\\u001b@shop (role Admin): SetQueueAttributes at 2026-03-01T11:00:00Z, console",
             ),
         ],
         ids=["denied", "no-match", "match"],
     )
-    def test_attribution_is_opt_in(
+    def test_author_is_looked_up(
         self, run: CliRunner, monkeypatch: pytest.MonkeyPatch, response: LookupResult, expected: str
     ) -> None:
         requested: list[str] = []
 
-        def look_up(record: ResourceState, *_: Any, **__: Any) -> LookupResult:
+        def look_up(_history: Any, record: ResourceState, *_: Any, **__: Any) -> LookupResult:
             requested.append(record.logical_id)
             return response
 
-        monkeypatch.setattr("driftwarden.cli.commands.triage.look_up_attribution", look_up)
-        assert "WHO" not in run("explain", "Shop", "Queue").out
-        result = run("explain", "Shop", "Queue", "--who")
+        monkeypatch.setattr(EventHistory, "look_up", look_up)
+        result = run("explain", "Shop", "Queue")
         assert (result.status, requested) == (0, ["Queue"])
         assert expected in result.out
         assert "+/- VisibilityTimeout: 60 -> 77" in result.out
@@ -233,6 +238,16 @@ class TestFormats:
     def test_rejects_conflicting_options(self, run: CliRunner, arguments: tuple[str, ...]) -> None:
         result = run("drift", "Shop", *arguments)
         assert (result.status, result.out) == (1, "")
+
+    @pytest.mark.parametrize(
+        ("arguments", "message"),
+        [
+            ("drift --format=ocsf-compliance", "ocsf-compliance was removed: use `--format ocsf`"),
+            ("explain Shop Queue --who", "--who was removed: `explain` always shows"),
+        ],
+    )
+    def test_removed_name_gives_its_replacement(self, run: CliRunner, arguments: str, message: str) -> None:
+        assert message in run(*arguments.split()).err
 
     def test_fail_on_threshold(self, run: CliRunner) -> None:
         assert run("drift", "Shop", "--fail-on", "high").status == 0

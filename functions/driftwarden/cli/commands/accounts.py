@@ -6,12 +6,9 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
-from pathlib import Path
 from typing import Final
 
-from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
-from driftwarden.cli.commands.scan_many import AccountStacks
-from driftwarden.cli.commands.session import FAILED, CommandSession, load_ignore_rules
+from driftwarden.cli.commands.session import FAILED, CommandSession
 from driftwarden.core.errors import DriftwardenError, StateNotFound
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
@@ -19,7 +16,6 @@ from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.listing import list_source_stacks
 from driftwarden.fleet.sources import StateSource, find_unmatched_patterns
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.selection import suggest_names
 
 _MAX_CONCURRENT_LISTINGS: Final = 16
@@ -60,42 +56,6 @@ class SourceListing:
     def state_uri(self) -> str:
         """S3 URI of the state prefix."""
         return format_s3_uri(self.session.store.control.bucket.name, self.source.state_prefix)
-
-
-def detect_fleet_drift(
-    fleet: FleetContext,
-    names: Sequence[str],
-    settings: ScanSettings,
-    *,
-    ignore_file: Path | None = None,
-    presentation: ReportOptions | None = None,
-) -> int:
-    """Scan the stacks of every state source in order and return the exit code.
-
-    An unreadable source prints a warning and fails the run; the others are still scanned. Without
-    `ignore_file`, each source uses the ignore rules in its own bucket.
-
-    Raises:
-        StateNotFound: The fleet has no stacks to scan.
-    """
-    listings = list_sources(fleet)
-    errors = list(find_listing_errors(listings))
-    for error in errors:
-        fleet.session.out.warn(error)
-    accounts = [
-        AccountStacks(
-            session=listing.session,
-            refs=listing.refs,
-            settings=replace(settings, ignore=load_ignore_rules(listing.session, ignore_file)),
-            account=listing.session.clients.account_id,
-        )
-        for listing in select_fleet_stacks(listings, names)
-        if listing.refs
-    ]
-    if not accounts:
-        raise StateNotFound("The fleet has no stacks to scan. Check the fleet file.")
-    status = scan_and_report(fleet.session, accounts, presentation or ReportOptions())
-    return FAILED if errors else status
 
 
 def list_fleet(fleet: FleetContext, names: Sequence[str]) -> int:

@@ -3,27 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from itertools import chain
 from pathlib import Path
 
 from driftwarden.cli.commands.scan_many import AccountStacks, StackScanResult, scan_accounts
 from driftwarden.cli.commands.session import (
     FAILED,
     CommandSession,
-    StackSelection,
-    load_ignore_rules,
-    resolve_stack_refs,
     warn_about_stack,
     warn_unmatched_paths,
 )
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code
+from driftwarden.core.findings import StackReport
 from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.selector import SELECT_ALL
 from driftwarden.reports.display import list_warnings
 from driftwarden.reports.formats import FORMATS, render_chunks
-from driftwarden.scan.stack import ScanSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,35 +39,20 @@ class ReportOptions:
     fail_on: SeverityLevel | None = None
 
 
-def detect(
-    session: CommandSession,
-    selection: StackSelection,
-    settings: ScanSettings,
-    presentation: ReportOptions | None = None,
-    *,
-    ignore_file: Path | None = None,
-) -> int:
-    """Scan the selected stacks of one account and return the exit code.
-
-    Ignore rules come from `ignore_file` or the state bucket, and are loaded while the stacks are listed.
-    """
-    with ThreadPoolExecutor(1) as pool:
-        rules = pool.submit(load_ignore_rules, session, ignore_file)
-        refs = resolve_stack_refs(session, selection)
-    stacks = AccountStacks(session=session, refs=refs, settings=replace(settings, ignore=rules.result()))
-    return scan_and_report(session, [stacks], presentation or ReportOptions())
-
-
 def scan_and_report(
-    session: CommandSession, accounts: Sequence[AccountStacks], report_options: ReportOptions
+    session: CommandSession,
+    accounts: Sequence[AccountStacks],
+    report_options: ReportOptions,
+    unreadable: Sequence[StackReport] = (),
 ) -> int:
     """Scan stacks, stream their reports in order and return the exit code.
 
     A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
+    `unreadable` has a report for each source that could not be listed, which makes the run incomplete.
     """
     rule_usage = RuleUsage()
     exit_codes: set[int] = set()
-    only = accounts[0].settings.only
+    only = accounts[0].settings.only if accounts else SELECT_ALL
 
     def record_results(results: Iterable[StackScanResult]) -> Iterator[StackScanResult]:
         for result in results:
@@ -92,7 +75,8 @@ def scan_and_report(
         if account.refs
     ]
     with session.out.show_progress("reading") as progress:
-        _write_reports(session, record_results(scan_accounts(tracked, progress)), report_options)
+        gaps = (StackScanResult(session=session, report=report, state_readable=True) for report in unreadable)
+        _write_reports(session, record_results(chain(scan_accounts(tracked, progress), gaps)), report_options)
     for warning in rule_usage.list_unused_warnings():
         session.out.warn(warning)
     return combine_exit_codes(*exit_codes)

@@ -6,12 +6,13 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
-from driftwarden.cli.commands.session import CommandSession, StackSelection, load_states, resolve_stack_refs
-from driftwarden.core.errors import UsageError
+from driftwarden.cli.commands.session import CommandSession, load_states
+from driftwarden.cli.stack_search import StackSearch
+from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
 from driftwarden.reports.storage.s3 import AWS_ERRORS
@@ -24,15 +25,20 @@ _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/configur
 
 
 def write_config(
-    session: CommandSession, selection: StackSelection, path: Path, *, prefix: str, subscribers: Sequence[str]
+    session: CommandSession,
+    names: Sequence[str],
+    path: Path,
+    *,
+    options: Mapping[str, Any],
+    subscribers: Sequence[str],
 ) -> None:
     """Create the configuration file. A secret or key that cannot be described becomes a warning.
 
     Args:
         session: The command's clients, state store and output.
-        selection: The stacks to include.
+        names: The stacks to include. Without any, all are included.
         path: The TOML file to create.
-        prefix: Key prefix of the state files.
+        options: The options that select the sources and regions.
         subscribers: Values for `alert_subscriptions`.
 
     Raises:
@@ -46,11 +52,19 @@ def write_config(
             SUBSCRIBER_FORMAT.validate(subscriber)
         except ValueError as error:
             raise UsageError(f"--subscribe: {error}.") from error
-    groups = _load_stack_groups(session, selection)
+    search = StackSearch(session, options, names)
+    refs = search.select(names, all_stacks=not names)
+    if search.failures:
+        raise StateError(" ".join([*search.failures.values(), "To skip a source, use --source."]))
+    search.print_coverage(refs)
+    groups: dict[StackRef, list[StackState]] = {}
+    for kind in dict.fromkeys(ref.source for ref in refs):
+        groups |= _load_stack_groups(search.open_session(kind), [ref for ref in refs if ref.source is kind])
+    has_state = any(ref.source is SourceKind.CDKD for ref in refs)
     defaults = {
         "schedule": "rate(1 hour)",
         "alert_subscriptions": list(dict.fromkeys(subscribers)),
-        **(_build_state_settings(session, prefix) if session.store.kind == SourceKind.CDKD else {}),
+        **(_build_state_settings(session, options["state_prefix"]) if has_state else {}),
     }
     tables = [_format_table("[[stacks]]", _build_stack_table(session, *group)) for group in groups.items()]
     with path.open("x", encoding="utf-8") as file:
@@ -72,21 +86,10 @@ def _build_state_settings(session: CommandSession, prefix: str) -> dict[str, str
     }
 
 
-def _load_stack_groups(
-    session: CommandSession, selection: StackSelection
-) -> dict[StackRef, list[StackState]]:
+def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
     """Map each outermost selected stack to its state and that of its nested stacks, which share a scanner."""
-    selected = sorted(resolve_stack_refs(session, selection), key=lambda ref: (ref.name, ref.region))
-    if not selected:
-        raise UsageError(
-            f"The state bucket {session.store.control.bucket.name} has no stacks. Check --state-prefix."
-        )
-    roots = {
-        ref: root
-        for ref in session.store.select(all_stacks=True, stack_region=selection.region)
-        for root in reversed(selected)
-        if ref == root or ref.is_nested_in(root)
-    }
+    selected = sorted(refs)
+    roots = {ref: next(filter(ref.is_nested_in, selected), ref) for ref in selected}
     groups: dict[StackRef, list[StackState]] = {root: [] for root in roots.values()}
     for ref, state in zip(roots, load_states(session, list(roots), raise_errors=False), strict=True):
         if isinstance(state, StackState):

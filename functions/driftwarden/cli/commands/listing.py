@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Sequence
 
-from driftwarden.cli.commands.session import CommandSession, StackSelection, resolve_stack_refs
+from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.model import StackRef
 
 
-def print_stacks(session: CommandSession, selection: StackSelection) -> int:
-    """Print the stacks that have state, one per line or as a JSON array of {stack, region}."""
-    refs = resolve_stack_refs(session, replace(selection, all_stacks=not selection.names))
+def print_stacks(session: CommandSession, refs: Sequence[StackRef]) -> int:
+    """Print stacks, one per line or as a JSON array of {stack, region}."""
     if session.out.json:
         session.out.print_json([{"stack": ref.name, "region": ref.region} for ref in refs])
         return 0

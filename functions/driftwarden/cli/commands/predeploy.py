@@ -6,10 +6,11 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.commands.session import CommandSession, load_ignore_rules, load_states
+from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.errors import StateError, StateNotFound, UsageError
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import SeverityLevel, SourceKind, StackRef, StackState
@@ -94,6 +95,20 @@ def _set_parameter(stacks: Sequence[NewStack], key: str, value: str) -> list[New
         replace(stack, parameters={**stack.parameters, name: value}) if is_match else stack
         for stack, is_match in zip(stacks, matches, strict=True)
     ]
+
+
+def select_source(
+    session: CommandSession, request: CheckRequest, local: Sequence[NewStack], options: dict[str, Any]
+) -> CommandSession:
+    """Return the session of the source that has deployed the stacks. Raises like `require_one_source`."""
+    region = request.stack_region or session.clients.region
+    search = StackSearch(session, options | {"regions": sorted({new.region or region for new in local})})
+    refs: list[StackRef] = []
+    for name in dict.fromkeys(new.name for new in local):
+        with suppress(StateNotFound):
+            refs += search.select([name], nested=False)
+    search.print_coverage(refs)
+    return search.open_session(search.require_one_source(refs, "predeploy"))
 
 
 def run_check(

@@ -12,10 +12,8 @@ from typing import Final, Literal, TypeAlias
 from driftwarden.cli.commands.session import (
     FAILED,
     CommandSession,
-    StackSelection,
     apply_selector,
     load_states,
-    resolve_stack_refs,
     warn_about_stack,
     warn_unmatched_paths,
 )
@@ -54,6 +52,8 @@ class RemediationOptions:
     """Options for `--accept` and `--revert`. `concurrency` limits parallel resource updates."""
 
     direction: Direction
+    names: Sequence[str] = ()
+    """The stack arguments."""
     reason: str = ""
     expires: str = ""
     dry_run: bool = False
@@ -67,28 +67,19 @@ class RemediationOptions:
     def format_command(self, ref: StackRef, logical_id: str, path: str) -> str:
         """Return the shell command that reverts one finding."""
         stack = (ref.name, "--stack-region", ref.region, *self.arguments)
-        return shlex.join(
-            (
-                "driftwarden",
-                "drift",
-                *stack,
-                "--revert",
-                "--only",
-                f"{logical_id}:{path}" if path else logical_id,
-            )
-        )
+        only = f"{logical_id}:{path}" if path else logical_id
+        return shlex.join(("driftwarden", "drift", *stack, "--revert", "--only", only))
 
 
 def remediate_stacks(
-    session: CommandSession, selection: StackSelection, settings: ScanSettings, options: RemediationOptions
+    session: CommandSession, refs: Sequence[StackRef], settings: ScanSettings, options: RemediationOptions
 ) -> int:
     """Scan the selected stacks, accept or revert their drift and return the exit code.
 
     An error in one stack fails the run; the other stacks are still processed.
     """
-    refs = resolve_stack_refs(session, selection)
     if options.direction == "revert":
-        refs = _exclude_managed_stacks(session, refs, selection)
+        refs = _exclude_managed_stacks(session, refs, options.names)
         if not session.store.control.has_bucket:
             session.out.warn(
                 "no control bucket was found, so no accepted values or stored ignore rules are kept. If you "
@@ -110,12 +101,10 @@ def remediate_stacks(
 
 
 def _exclude_managed_stacks(
-    session: CommandSession, refs: Sequence[StackRef], selection: StackSelection
+    session: CommandSession, refs: Sequence[StackRef], names: Sequence[str]
 ) -> tuple[StackRef, ...]:
     """Keep a stack of the CDK bootstrap, a StackSet or Service Catalog only if the user named it."""
-    skipped = [
-        ref for ref in refs if ref.is_centrally_managed and set(ref.lineage).isdisjoint(selection.names)
-    ]
+    skipped = [ref for ref in refs if ref.is_centrally_managed and set(ref.lineage).isdisjoint(names)]
     for ref in skipped:
         warn_about_stack(session, ref, ["skipped: a centrally managed stack is reverted only if you name it"])
     return tuple(ref for ref in refs if ref not in skipped)

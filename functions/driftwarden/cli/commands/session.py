@@ -1,4 +1,4 @@
-"""Session, stack selection and state loading shared by the commands."""
+"""Session and state loading shared by the commands."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ from driftwarden.core.errors import (
     ConfigurationError,
     StateBucketError,
     StateError,
-    StateNotFound,
     UsageError,
 )
-from driftwarden.core.finding_ids import find_stack, select_findings
+from driftwarden.core.finding_ids import select_findings
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackId, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StackState
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.scan.read.quotas import RateLimiter
@@ -34,11 +33,6 @@ FAILED: Final = 1
 
 MAX_CONCURRENT_LOADS: Final = 16
 
-_OTHER_SOURCE_HINTS: Final = {
-    SourceKind.CDKD: "For a CloudFormation stack, use --source cloudformation.",
-    SourceKind.CLOUDFORMATION: "For a cdkd stack, use --source cdkd.",
-}
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CommandSession:
@@ -50,52 +44,6 @@ class CommandSession:
     out: ConsoleOutput
     limits: RateLimiter = field(default_factory=RateLimiter)
     """API rate limits shared by all scans of the account."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class StackSelection:
-    """Stacks given on the command line. An empty selection means the only root stack in the bucket."""
-
-    names: Sequence[str]
-    all_stacks: bool = False
-    region: str | None = None
-    ref: StackRef | None = None
-    """The only stack to select, without its nested stacks."""
-
-
-def resolve_stack_refs(
-    session: CommandSession, selection: StackSelection, *, nested: bool = True
-) -> tuple[StackRef, ...]:
-    """Resolve a selection to stack references and print the source's warnings."""
-    if selection.ref:
-        return (selection.ref,)
-    try:
-        refs = session.store.select(
-            selection.names, all_stacks=selection.all_stacks, stack_region=selection.region, nested=nested
-        )
-    except (StateNotFound, StateBucketError) as error:
-        raise type(error)(f"{error} {_OTHER_SOURCE_HINTS[session.store.kind]}") from error
-    for warning in session.store.warnings:
-        session.out.warn(warning)
-    return refs
-
-
-def find_stack_of_findings(
-    session: CommandSession, ids: Sequence[str], selection: StackSelection
-) -> StackRef:
-    """Return the stack that finding ids belong to, among the named stacks or else all of the source.
-
-    Raises:
-        UsageError: There is no such stack, or the ids belong to several.
-    """
-    refs = resolve_stack_refs(session, replace(selection, all_stacks=not selection.names))
-    account = session.clients.account_id
-    if stack := find_stack(ids, (StackId.from_ref(ref, account) for ref in refs)):
-        return stack.ref
-    raise UsageError(
-        f"The finding {ids[0]} belongs to none of the selected stacks of account {account}. Check the id, "
-        f"the account and --stack-region. {_OTHER_SOURCE_HINTS[session.store.kind]}"
-    )
 
 
 def scan_for_findings(
@@ -121,7 +69,7 @@ def load_states(
         except StateError as error:
             if raise_errors:
                 raise
-            return _build_unreadable_state_report(ref, error, session.redactor)
+            return build_unreadable_report(ref, str(error), session)
 
     with ThreadPoolExecutor(MAX_CONCURRENT_LOADS) as pool:
         return list(pool.map(load_one, refs))
@@ -196,12 +144,13 @@ def load_ignore_rules(session: CommandSession, file: Path | None) -> tuple[FileR
         return ()
 
 
-def _build_unreadable_state_report(ref: StackRef, error: StateError, redactor: Redactor) -> StackReport:
+def build_unreadable_report(ref: StackRef, reason: str, session: CommandSession) -> StackReport:
+    """Return a report that lists a stack as not compared, so that no output format shows it as clean."""
     resource = ResourceResult(
         logical_id="(state record)",
         resource_type="",
         outcome=Outcome.NOT_COMPARED,
         cause=NotComparedCause.UNREADABLE_MAP,
-        reason=str(error),
+        reason=reason,
     )
-    return StackReport(ref=ref, resources=(redactor.redact_resource(resource),))
+    return StackReport(ref=ref, resources=(session.redactor.redact_resource(resource),))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -12,7 +13,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import build_corrupt_prefix, build_latest_key
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_latest_key, build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _MAX_CONCURRENT_READS: Final = 16
@@ -31,6 +32,15 @@ def load_latest_report(reports: ReportBucket, stack: StackId) -> ScanReport | No
     except InvalidObjectError as error:
         error.raise_if_newer(reports.name, key)
         return None
+
+
+def load_report_at(reports: ReportBucket, stack: StackId, finished_at: str) -> ScanReport | None:
+    """Load the report of the scan that ended at a time, if it is stored. Raises like `load_latest_report`."""
+    for entry in reports.list_objects(build_report_key(stack, finished_at, "").removesuffix(".json")):
+        with suppress(InvalidObjectError):
+            if stored := reports.get(entry["Key"]):
+                return _parse_report(stored[0], stack)
+    return None
 
 
 def check_latest_report(bucket: ReportBucket, stack: StackId) -> list[Notice]:

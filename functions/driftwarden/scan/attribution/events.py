@@ -8,10 +8,11 @@ Sources: CloudTrail User Guide, "CloudTrail userIdentity element" and "CloudTrai
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
+from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.registry import find_parent_type
@@ -107,6 +108,18 @@ class Attribution:
 
     event: WriteEvent
     certainty: Certainty
+
+    def to_actor(self, redact: Callable[[str], str] = str) -> ChangeActor:
+        """Return the stored form. CloudTrail fields are untrusted and may contain secrets."""
+        return ChangeActor(
+            person=redact(self.event.person),
+            role=redact(self.event.role),
+            tool=self.event.tool,
+            event=redact(self.event.name),
+            time=redact(self.event.time),
+            certainty=self.certainty,
+            url=redact(self.event.url),
+        )
 
 
 def get_event_source(resource_type: str) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Final, TypeAlias
@@ -154,11 +154,10 @@ class StackLoader(Lookups):
             if not status.endswith("_IN_PROGRESS"):
                 failure = Answer.unknown(f"{logical_id} of stack {self._stack.name} is {status}.")
                 record = replace(record, is_deployed=failure)
-        path = get_value(declaration, ("Metadata", "aws:cdk:path"))
         deployed_at = row.get("LastUpdatedTimestamp") or self._stack.updated_at
         return replace(
             record,
-            construct_path=path if isinstance(path, str) else "",
+            construct_path=get_construct_path(declaration),
             stack_tags=self._tags,
             deployed_at=deployed_at,
             resolved_at=self._stack.get_earliest_resolution(deployed_at),
@@ -214,6 +213,12 @@ class StackLoader(Lookups):
         if isinstance(child, StateError):
             raise child
         return child
+
+
+def get_construct_path(declaration: Mapping[str, Any]) -> str:
+    """Return the `aws:cdk:path` of a resource in a template, or ""."""
+    path = get_value(declaration, ("Metadata", "aws:cdk:path"))
+    return path if isinstance(path, str) else ""
 
 
 def create_loader(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -24,11 +24,16 @@ from driftwarden.core.model import (
 from driftwarden.state.cloudformation.api import QuotaWaiter, StackApi
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
-from driftwarden.state.cloudformation.loader import AttributeReader, StackLoader, create_loader
+from driftwarden.state.cloudformation.loader import (
+    AttributeReader,
+    StackLoader,
+    create_loader,
+    get_construct_path,
+)
 from driftwarden.state.control import ControlStore
 from driftwarden.state.lock import LockStatus
 from driftwarden.state.ownership.lookup import OwnershipLookup
-from driftwarden.state.selection import is_pattern, select_stacks, suggest_names
+from driftwarden.state.selection import is_pattern, select_stacks
 from driftwarden.state.source import StackSource
 
 _MAX_LOAD_ATTEMPTS: Final = 3
@@ -103,6 +108,15 @@ class CloudFormationSource(StackSource):
             )
         return select_stacks(stacks, names=names, all_stacks=all_stacks, nested=nested)
 
+    def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
+        catalog = self.get_catalog(ref.region)
+        try:
+            resources = catalog.get_contents(self._describe_lineage(ref)[-1]).get_template().resources
+        except StateError as error:
+            catalog.warnings.append(f"The construct paths of {ref.name} are unknown: {error}")
+            return {}
+        return {name: get_construct_path(declaration) for name, declaration in resources.items()}
+
     def load(self, ref: StackRef) -> StackState:
         state = replace(
             self._load_declared(ref),
@@ -165,13 +179,7 @@ class CloudFormationSource(StackSource):
 
     def _select_by_name(self, name: str, region: str, *, nested: bool) -> list[StackRef]:
         catalog = self.get_catalog(region)
-        try:
-            lineage = catalog.describe_lineage(name)
-        except StateNotFound as error:
-            hint = ""
-            with suppress(StateError):
-                hint = suggest_names(name, catalog.list_stacks(), "The region has")
-            raise StateNotFound(f"{error} {hint}".strip()) from error
+        lineage = catalog.describe_lineage(name)
         # The user may give an ARN, or the name that CloudFormation generated for a nested stack.
         name = "~".join([catalog.find_name(lineage[0]), *name.split("~")[1:]])
         descendants = catalog.list_descendants(name, lineage[-1]) if nested else ()

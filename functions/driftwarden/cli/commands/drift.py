@@ -1,0 +1,160 @@
+"""The `drift` command: select the stacks, then detect, accept or revert their drift."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import cache
+from typing import Any, TypeAlias
+
+from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
+from driftwarden.cli.commands.scan_many import AccountStacks
+from driftwarden.cli.commands.session import (
+    FAILED,
+    CommandSession,
+    build_unreadable_report,
+    load_ignore_rules,
+    scan_for_findings,
+)
+from driftwarden.cli.options import list_scan_arguments, load_fleet
+from driftwarden.cli.stack_search import SOURCE_NAMES, StackSearch, identifies_stack
+from driftwarden.core.construct_paths import find_selector, is_construct_path
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.reports.display import format_location
+from driftwarden.scan.stack import ScanSettings
+
+_SettingsBuilder: TypeAlias = Callable[[CommandSession], ScanSettings]
+
+
+def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
+    """Run `drift` with its parsed arguments and options, and return the exit code."""
+    build_settings = _create_settings_builder(session, options)
+    presentation = ReportOptions(
+        format=options["output_format"] or "", file=options["output_file"], fail_on=options["fail_on"]
+    )
+    if options["fleet_file"]:
+        return _detect_in_fleet(session, options, build_settings, presentation)
+    names, only = options["stacks"], options["only"]
+    search = StackSearch(session, options, [*names, *only])
+    if resource := options["why"]:
+        from driftwarden.cli.commands.inspect import find_resource_stack, print_decisions
+
+        ref = find_resource_stack(search, names[0], resource)
+        source = search.open_session(ref.source)
+        return print_decisions(source, ref, resource, build_settings(source))
+    if targets := list(filter(identifies_stack, only)):
+        refs = [search.find_owner(targets, names)]
+        search.failures.clear()
+    else:
+        refs = search.select(names, all_stacks=options["every"])
+    search.print_coverage(refs)
+    direction = next((name for name in ("accept", "revert") if options[name]), "")
+    if direction or only:
+        search.require_one_source(refs, f"--{direction or 'only'}")
+    groups = []
+    for kind in dict.fromkeys(ref.source for ref in refs):
+        source = search.open_session(kind)
+        settings = build_settings(source)
+        settings = replace(settings, only=_parse_selectors(source, refs[0], only, settings))
+        own = [ref for ref in refs if ref.source is kind]
+        groups.append(AccountStacks(session=source, refs=own, settings=settings))
+    if direction:
+        return _remediate(groups[0], options)
+    for ref in {replace(r, source=SourceKind.CDKD) for r in refs if r.source != SourceKind.CDKD} & set(refs):
+        session.out.warn(f"{format_stack_name(ref)} is reported twice, because both sources have that stack.")
+    unreadable = [
+        build_unreadable_report(StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind), reason, session)
+        for (kind, region), reason in search.failures.items()
+    ]
+    return scan_and_report(session, groups, presentation, unreadable)
+
+
+def _create_settings_builder(session: CommandSession, options: Mapping[str, Any]) -> _SettingsBuilder:
+    """Return a function that builds the scan settings of a source. The deployment is looked up once."""
+
+    @cache
+    def load_snapshots() -> ScanSettings:
+        from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
+
+        bucket = find_reports_bucket(session, options["reports_bucket"], options["deployment"])
+        return add_snapshots(session, ScanSettings(), bucket)
+
+    def build(source: CommandSession) -> ScanSettings:
+        # The lenient default exists only to agree with `cdkd drift`.
+        strict = options["strict"] or source.store.kind is not SourceKind.CDKD
+        return replace(
+            load_snapshots() if strict or options["accept"] or options["revert"] else ScanSettings(),
+            undeclared=options["undeclared"] or ("drift" if strict else "report"),
+            # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
+            strict=strict or options["accept"],
+            removes_additions=options["remove_undeclared"],
+            ignore=load_ignore_rules(source, options["ignore_file"]),
+        )
+
+    return build
+
+
+def _parse_selectors(
+    session: CommandSession, ref: StackRef, texts: Sequence[str], settings: ScanSettings
+) -> ResourceSelector:
+    """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`."""
+    selectors = [text for text in texts if not identifies_stack(text)]
+    if ids := list(filter(is_finding_id, texts)):
+        selectors += map(format_location, scan_for_findings(session, ref, ids, settings))
+    for text in filter(is_construct_path, texts):
+        if not (selector := find_selector(text, session.store.get_construct_paths(ref))):
+            raise UsageError(f"--only: {text} is not in {ref.name}. Select within one stack at a time.")
+        selectors.append(selector)
+    return ResourceSelector.parse(selectors)
+
+
+def _remediate(stacks: AccountStacks, options: Mapping[str, Any]) -> int:
+    from driftwarden.cli.commands.remediate import RemediationOptions, remediate_stacks
+
+    remediation = RemediationOptions(
+        direction="accept" if options["accept"] else "revert",
+        names=options["stacks"],
+        reason=options["reason"],
+        expires=options["expires"],
+        dry_run=options["dry_run"],
+        skip_confirmation=options["yes"],
+        concurrency=options["concurrency"],
+        remove_undeclared=options["remove_undeclared"],
+        arguments=list_scan_arguments(),
+    )
+    return remediate_stacks(stacks.session, stacks.refs, stacks.settings, remediation)
+
+
+def _detect_in_fleet(
+    session: CommandSession,
+    options: Mapping[str, Any],
+    build_settings: _SettingsBuilder,
+    presentation: ReportOptions,
+) -> int:
+    """Scan every source of a fleet file. An unreadable source fails the run, after the others are scanned."""
+    from driftwarden.cli.commands.accounts import find_listing_errors, list_sources, select_fleet_stacks
+
+    listings = list_sources(load_fleet(options["fleet_file"], options, session))
+    errors = list(find_listing_errors(listings))
+    for error in errors:
+        session.out.warn(error)
+    groups = [
+        AccountStacks(
+            session=listing.session,
+            refs=listing.refs,
+            settings=build_settings(listing.session),
+            account=listing.session.clients.account_id,
+        )
+        for listing in select_fleet_stacks(listings, options["stacks"])
+        if listing.refs
+    ]
+    if not groups:
+        raise UsageError("The fleet has no stacks to scan. Check the fleet file.")
+    stacks, accounts = sum(len(group.refs) for group in groups), {group.account for group in groups}
+    session.out.print_note(f"Covered {stacks:,} stack(s) in {len(accounts):,} account(s) of the fleet file")
+    status = scan_and_report(session, groups, presentation)
+    return FAILED if errors else status

@@ -1,0 +1,203 @@
+"""The `explain` command: one resource's drift, author, history and next steps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands import inspect
+from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket, require_reports_bucket
+from driftwarden.cli.commands.session import CommandSession, load_ignore_rules, scan_for_findings
+from driftwarden.cli.explain_text import ResourceDetails, format_explanation
+from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.source_selection import switch_source
+from driftwarden.cli.stack_search import StackSearch, identifies_stack
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, SOURCE_ADVICE
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, UsageError
+from driftwarden.core.finding_ids import find_stack, is_finding_id
+from driftwarden.core.findings import StackReport
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.reports.display import sort_findings
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.next_steps import StackCommands, list_state_options
+from driftwarden.reports.storage.keys import HISTORIES, build_report_key
+from driftwarden.reports.storage.latest import load_latest_report, load_report_at
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.attribution.lookup import EventHistory
+from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.secrets.physical_ids import mask_physical_id
+
+_REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
+
+
+@dataclass(frozen=True, slots=True)
+class _ScannerData:
+    """What a deployment stored about a stack. `logical_id` is that of the requested finding, if known."""
+
+    history: FindingHistory | None = None
+    report: ScanReport | None = None
+    logical_id: str = ""
+
+
+def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
+    """Explain one resource. With `--json`, print only its live properties.
+
+    If the stack of a stored finding cannot be read, for example in another account, the scanner's report is
+    shown instead of a new scan.
+
+    Args:
+        session: The command's session.
+        options: The command's options. `target` is a finding id, a resource's construct path, or a stack.
+            With a stack, `resource` is a logical id, a construct path or a finding id.
+
+    Returns:
+        Exit code 0, even if the resource has drifted.
+    """
+    target, resource = options["target"], options["resource"]
+    if not resource and not identifies_stack(target):
+        raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
+    name = resource or target
+    hub, bucket = _find_deployment(session, options)
+    stack = _find_stored_stack(session, bucket, name) if is_finding_id(target) else None
+    if stack is None:
+        ref = inspect.find_resource_stack(StackSearch(session, options, [target, name]), target, resource)
+        stack = StackId.from_ref(ref, session.clients.account_id)
+    needs_history = is_finding_id(name) or not session.out.json
+    stored = _load_scanner_data(session, bucket if needs_history else None, stack, name)
+    settings = add_snapshots(hub, ScanSettings(undeclared="drift", strict=True), bucket)
+    try:
+        source = _open_stack(session, stack, stored.report, options)
+        settings = replace(settings, ignore=() if session.out.json else load_ignore_rules(source, None))
+        logical_id = stored.logical_id or name
+        if is_finding_id(logical_id):
+            logical_id = scan_for_findings(source, stack.ref, [name], settings)[0].logical_id
+        if session.out.json:
+            return inspect.print_live_properties(source, stack.ref, logical_id, settings)
+        details = _scan(source, stack.ref, logical_id, settings, stored)
+    except DriftwardenError as error:
+        if session.out.json or not (stored.logical_id and stored.report):
+            raise
+        session.out.warn(f"showing the scan of {stored.report.finished_at}, not live values. {error}")
+        details = _build_from_report(session, stored.report, stored.logical_id)
+    commands = _build_commands(details.report, stack, stored.report, options["deployment"])
+    details = replace(details, finding_id=name, history=stored.history)
+    if bucket and (report := stored.report):
+        key = build_report_key(stack, report.finished_at, report.scan_id)
+        details = replace(details, report_url=bucket.get_url(key))
+    session.out.print_lines(format_explanation(details, commands, verbose=options["verbose"]))
+    return 0
+
+
+def _find_deployment(
+    session: CommandSession, options: Mapping[str, Any]
+) -> tuple[CommandSession, ReportBucket | None]:
+    """Return a session for the deployment's account, and its reports bucket."""
+    arguments = options["reports_bucket"], options["deployment"]
+    if options["role_arn"]:
+        # The role may be in a member account, and the deployment in the caller's own.
+        with suppress(ConfigurationError):
+            return session, require_reports_bucket(session, *arguments)
+        session = replace(session, clients=Clients(region=options["region"], profile=options["profile"]))
+    return session, find_reports_bucket(session, *arguments)
+
+
+def _find_stored_stack(session: CommandSession, bucket: ReportBucket | None, name: str) -> StackId | None:
+    try:
+        return find_stack([name], bucket.list_stacks(HISTORIES)) if bucket else None
+    except PublishError as error:
+        session.out.warn(f"only this account is searched. {error}")
+        return None
+
+
+def _load_scanner_data(
+    session: CommandSession, bucket: ReportBucket | None, stack: StackId, name: str
+) -> _ScannerData:
+    if bucket is None:
+        return _ScannerData()
+    try:
+        stored = load_history(bucket, stack)
+        if stored.error:
+            session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
+        history = stored.history
+        tracked = next(
+            (f for f in (*history.findings, *history.suppressed) if history.get_id(f) == name), None
+        )
+        # A partial scan does not replace the latest report, and that report omits an ended finding.
+        report = load_report_at(bucket, stack, tracked.last_seen) if tracked else None
+        report = report or load_latest_report(bucket, stack)
+    except PublishError as error:
+        session.out.warn(f"the history and the approval gate are not shown. {error}")
+        return _ScannerData()
+    return _ScannerData(history, report, tracked.logical_id if tracked else "")
+
+
+def _open_stack(
+    session: CommandSession, stack: StackId, report: ScanReport | None, options: Mapping[str, Any]
+) -> CommandSession:
+    """Return the session of a stack's source. For an id, cdkd's state is where the scanner read it."""
+    if stack.account != session.clients.account_id:
+        advice = SOURCE_ADVICE[stack.source].other_account.format(account=stack.account)
+        raise ConfigurationError(f"To read the stack, or to use `drift` on it, {advice}.")
+    if report and report.state and report.state.bucket and is_finding_id(options["target"]):
+        prefix = report.state.key.rpartition(f"/{stack.name}/")[0]
+        options = {**options, "state_bucket": report.state.bucket, "state_prefix": prefix}
+    return switch_source(session, stack.source, options)
+
+
+def _scan(
+    session: CommandSession, ref: StackRef, name: str, settings: ScanSettings, stored: _ScannerData
+) -> ResourceDetails:
+    state = session.store.load(ref)
+    record = inspect.get_readable_resource(state, name)
+    scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    findings, lookup = sort_findings(scan.report.findings), None
+    tracked = stored.history.open_findings if stored.history else []
+    attributed = {stored.history.get_id(item) for item in tracked if item.who and stored.history}
+    if not attributed.issuperset(finding.id for finding in findings):
+        deployed_at = state.origin.last_modified
+        since = parse_timestamp(deployed_at) if deployed_at else None
+        events = EventHistory(session.clients, region=ref.region, since=since, now=datetime.now(UTC))
+        lookup = events.look_up(record, findings)
+    (resource,) = scan.report.resources
+    physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
+    return ResourceDetails(
+        report=replace(scan.report, resources=(replace(resource, physical_id=physical_id),)),
+        logical_id=record.logical_id,
+        decisions=explain_result(scan.results[0]),
+        lookup=lookup,
+    )
+
+
+def _build_from_report(session: CommandSession, scan: ScanReport, logical_id: str) -> ResourceDetails:
+    """Select a resource from a stored report. A failed or incomplete scan is a finding without one."""
+    resources = [item for item in scan.resources if item.logical_id == logical_id] or scan.uncompared
+    report = StackReport(
+        ref=scan.stack_id.ref,
+        findings=tuple(finding for finding in scan.findings if finding.logical_id == logical_id),
+        resources=tuple(map(session.redactor.redact_resource, resources)),
+        policy=scan.policy,
+        origin=scan.state,
+        warnings=(*scan.warnings, *([scan.error.message] if scan.error else ())),
+        account=scan.account,
+    )
+    return ResourceDetails(report=report, logical_id=logical_id)
+
+
+def _build_commands(
+    report: StackReport, stack: StackId, scan: ScanReport | None, deployment: str
+) -> StackCommands:
+    commands = StackCommands.from_scan_report(scan) if scan else StackCommands(stack.ref)
+    state_options = list_state_options(stack.ref, report.origin, stack.account)
+    return replace(
+        commands,
+        options=(*state_options, *list_scan_arguments(_REPEATED_OPTIONS)),
+        deployment=commands.deployment if deployment == DEFAULT_DEPLOYMENT else deployment,
+    )

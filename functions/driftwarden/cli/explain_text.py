@@ -1,0 +1,157 @@
+"""Formats the output of `explain`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from driftwarden.compare.explain import Verdict
+from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import Outcome
+from driftwarden.reports.display import format_resource, sort_findings
+from driftwarden.reports.history.model import FindingHistory, TrackedFinding
+from driftwarden.reports.history.text import format_finding_status
+from driftwarden.reports.next_steps import NextStep, StackCommands
+from driftwarden.reports.rule_text import format_ignore_rule
+from driftwarden.reports.text import format_report
+from driftwarden.scan.attribution.lookup import LookupResult
+from driftwarden.scan.decisions import Explanation
+from driftwarden.scan.snapshots.reader import NOT_CHECKED
+from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
+
+_MAX_RULES: Final = 25
+_NO_EVENT: Final = (
+    "no matching CloudTrail event (events take minutes to appear; "
+    "data events and events older than 90 days are not available)"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceDetails:
+    """The redacted facts about one resource.
+
+    Attributes:
+        report: A new or stored scan, limited to the resource.
+        finding_id: The finding that was asked for, whose advice comes first.
+        history: The stack's finding history, or None without a deployment.
+        lookup: The CloudTrail search, or None if none was made.
+    """
+
+    report: StackReport
+    logical_id: str
+    finding_id: str = ""
+    decisions: Sequence[Explanation] = ()
+    history: FindingHistory | None = None
+    lookup: LookupResult | None = None
+    report_url: str = ""
+
+    @property
+    def tracked(self) -> list[TrackedFinding]:
+        """The resource's open and ended findings in the history."""
+        return [f for f in self.history.findings if f.logical_id == self.logical_id] if self.history else []
+
+
+def format_explanation(
+    details: ResourceDetails, commands: StackCommands, *, verbose: bool
+) -> Iterator[StyledLine]:
+    """Yield the lines of `explain`. With `verbose`, they include the decision about each value."""
+    report = details.report
+    findings = sorted(sort_findings(report.findings), key=lambda item: item.id != details.finding_id)
+    yield from _format_drift(details)
+    yield from _format_section("WHO", _format_authors(details))
+    if details.history is not None:
+        lines = [f"{f.path or '(the resource)'}: {format_finding_status(f)}" for f in details.tracked]
+        yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
+    if verbose:
+        yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
+    elif unchecked := [row.path for row in details.decisions if row.verdict is Verdict.NOT_CHECKED]:
+        paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
+        yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
+    steps = _list_next_steps(details, commands, findings)
+    yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
+    yield from _format_section(
+        "IGNORE RULES", _format_rules(report.ref.name, [f for f in findings if f.path])
+    )
+
+
+def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:
+    if body := [StyledLine(f"    {escape_controls(line)}", style) for line in lines]:
+        yield from (StyledLine(f"  {title}"), *body)
+
+
+def _format_drift(details: ResourceDetails) -> Iterator[StyledLine]:
+    report = details.report
+    resource = next((r for r in report.resources if r.logical_id == details.logical_id), None)
+    subject = format_resource(resource) if resource else details.logical_id
+    account = f", account {report.account}" if report.account else ""
+    yield StyledLine(
+        escape_controls(f"{subject} in {report.ref.name} ({report.ref.region}{account})"), "title"
+    )
+    identifiers = {
+        "construct": resource and resource.construct_path,
+        "physical id": resource and resource.physical_id,
+        "console": resource and resource.console_url,
+        "report": details.report_url,
+    }
+    yield from (StyledLine(f"  {k}: {escape_controls(v)}", "dim") for k, v in identifiers.items() if v)
+    shown = replace(
+        report,
+        resources=tuple(replace(item, physical_id="", construct_path="") for item in report.resources),
+        warnings=tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING),
+    )
+    *lines, _ = format_report(shown, verbose=True)
+    yield from lines[1:]
+    if not lines:
+        yield StyledLine("  no drift: all comparable properties have their expected values", "good")
+    if is_finding_id(name := details.finding_id) and all(item.id != name for item in report.findings):
+        yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
+
+
+def _format_authors(details: ResourceDetails) -> Iterator[str]:
+    actors = [item.who for item in details.tracked if item.who]
+    if lookup := details.lookup:
+        if lookup.attribution:
+            actors.append(lookup.attribution.to_actor())
+        elif lookup.error or not actors:
+            yield lookup.error or _NO_EVENT
+    for actor in dict.fromkeys(actors):
+        yield from (actor.description, f"  {actor.url}")
+
+
+def _list_next_steps(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> Iterator[NextStep]:
+    yield from commands.iter_remediation_steps(findings)
+    for resource in details.report.resources:
+        if resource.cause is not None:
+            reason = resource.reason.rstrip(".") or "scan again"
+            yield NextStep(f"Not fully compared ({resource.cause.value}): {reason}")
+        if resource.outcome is Outcome.NOT_SUPPORTED:
+            yield NextStep("This resource type is not supported. Check it in the AWS console")
+        if resource.outcome is Outcome.CLEAN and not findings:
+            yield NextStep(_explain_clean_result(details))
+
+
+def _explain_clean_result(details: ResourceDetails) -> str:
+    """Return the advice for a clean resource, which may still have an open finding in the history."""
+    if details.history is None or not details.history.updated_at:
+        return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
+    if any(item.is_open for item in details.tracked):
+        return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
+    if details.report.findings:
+        return "The differences above are suppressed. Review whether they are still intended"
+    return "No action is needed"
+
+
+def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
+    if findings:
+        yield "# If another tool makes a change, add its rule to ignore.toml (docs/exceptions.md)."
+    for finding in findings[:_MAX_RULES]:
+        yield from format_ignore_rule(stack, finding)
+    if omitted := findings[_MAX_RULES:]:
+        yield f"# {len(omitted):,} more findings; use * in a path to match many."

@@ -1,0 +1,279 @@
+"""Finds the stacks that a command line names, in both sources and in the selected regions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final, TypeAlias
+
+from driftwarden.aws.regions import list_enabled_regions
+from driftwarden.cli.commands.session import MAX_CONCURRENT_LOADS, CommandSession
+from driftwarden.cli.source_selection import switch_source
+from driftwarden.core.construct_paths import contains_construct, find_selector, is_construct_path
+from driftwarden.core.errors import StateBucketNotFound, StateError, StateNotFound, UsageError
+from driftwarden.core.finding_ids import find_stack, is_finding_id
+from driftwarden.core.formatting.names import format_stack_name, format_untrusted
+from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.scan.sources import open_source
+from driftwarden.state.selection import get_only_name, is_pattern, search_templates, suggest_names
+from driftwarden.state.source import StackSource
+
+ALL_REGIONS: Final = "all"
+SOURCE_NAMES: Final = {SourceKind.CDKD: "cdkd", SourceKind.CLOUDFORMATION: "CloudFormation"}
+
+_Query: TypeAlias = Callable[[StackSource, str | None], Sequence[StackRef]]
+"""Returns the matching stacks of a source in one region, or in all if it is None."""
+
+
+class StackSearch:
+    """The stacks of one command. `--source` limits it to one source, and a named state bucket to cdkd.
+
+    Args:
+        session: The command's session.
+        options: The parsed `connection_options`, and `regions` for `--stack-region`.
+        targets: The command's stack and resource arguments. A finding id or a construct path identifies its
+            own source, so a named state bucket does not limit the search for one.
+
+    Attributes:
+        failures: Why a source could not be searched, by (source, region). The region may be empty.
+    """
+
+    def __init__(
+        self, session: CommandSession, options: Mapping[str, Any], targets: Sequence[str] = ()
+    ) -> None:
+        self._session = session
+        self._options = options
+        self._regions: Sequence[str] = options.get("regions", ())
+        self._skipped: dict[SourceKind, str] = {}
+        self._searched: dict[SourceKind, str] = {}
+        self._misses: list[str] = []
+        self.failures: dict[tuple[SourceKind, str], str] = {}
+        if source := options["source"]:
+            self._skipped = {kind: f"--source is {source}" for kind in SourceKind if kind != source}
+        elif options["state_bucket"] and not any(map(identifies_stack, targets)):
+            self._skipped = {
+                SourceKind.CLOUDFORMATION: "a state bucket is named; use --source cloudformation"
+            }
+        if options["control_bucket"] and SourceKind.CLOUDFORMATION in self._skipped:
+            raise UsageError("--control-bucket requires --source cloudformation.")
+        self._stores = {
+            SourceKind.CDKD: session.store,
+            SourceKind.CLOUDFORMATION: open_source(SourceKind.CLOUDFORMATION, session.clients),
+        }
+
+    def get_store(self, kind: SourceKind) -> StackSource:
+        """Return a source for lookups. It may lack the acceptances and ignore rules."""
+        return self._stores[kind]
+
+    def open_session(self, kind: SourceKind) -> CommandSession:
+        """Return the session that loads the stacks of one source."""
+        return self._session if kind is SourceKind.CDKD else switch_source(self._session, kind, self._options)
+
+    def select(
+        self, names: Sequence[str], *, all_stacks: bool = False, nested: bool = True
+    ) -> list[StackRef]:
+        """Return the stacks with these names, patterns or construct paths. Without any, the only root stack.
+
+        With `all_stacks`, the result is empty if no source could be read. Check `failures`.
+
+        Raises:
+            StateNotFound: A name matches no stack, or there are no stacks.
+            UsageError: The arguments conflict or are ambiguous.
+        """
+        if names and all_stacks:
+            raise UsageError("Stack names and --all are mutually exclusive.")
+        if names:
+            refs = [ref for name in names for ref in self._select_by_name(name, nested=nested)]
+            if not any(ref.source is SourceKind.CLOUDFORMATION for ref in refs) and not any(
+                map(is_pattern, names)
+            ):
+                self._downgrade_failures(SourceKind.CLOUDFORMATION)
+            return list(dict.fromkeys(refs))
+        refs = self._search(_list_stacks)
+        if not refs and not (all_stacks and self.failures):
+            raise self._build_not_found_error()
+        return refs if all_stacks else self._select_by_name(get_only_name(refs), nested=nested)
+
+    def select_one(self, name: str) -> StackRef:
+        """Return the one stack that a name selects. Raises like `select`."""
+        refs = self.select([name], nested=False)
+        if len(refs) > 1:
+            raise UsageError(f"{name} matches {len(refs)} stacks. Specify one of them.")
+        for kind in SourceKind:
+            self._downgrade_failures(kind)
+        return refs[0]
+
+    def require_one_source(self, refs: Sequence[StackRef], purpose: str) -> SourceKind:
+        """Return the source of the stacks, for an operation that must not guess it.
+
+        Args:
+            refs: The selected stacks.
+            purpose: The command or flag, for the error message.
+
+        Raises:
+            StateError: A source could not be read.
+            UsageError: The stacks belong to both sources.
+        """
+        advice = "Select one with --source cdkd or --source cloudformation."
+        if self.failures:
+            hint = "" if self._skipped else f" {purpose} needs every source to be readable. {advice}"
+            raise StateError(" ".join(self.failures.values()) + hint)
+        if len({ref.source for ref in refs}) > 1:
+            raise UsageError(f"{purpose} applies to one source, but both have selected stacks. {advice}")
+        searched = (kind for kind in SourceKind if kind not in self._skipped)
+        return refs[0].source if refs else next(searched)
+
+    def find_owner(self, targets: Sequence[str], names: Sequence[str] = ()) -> StackRef:
+        """Return the stack of some finding ids or resource construct paths.
+
+        Args:
+            targets: At least one id or path. Ids are searched in every region unless regions are selected.
+            names: Search only these stacks.
+
+        Raises:
+            StateNotFound: There is no such stack.
+            UsageError: Several stacks match.
+        """
+        refs = self.select(names) if names else self._search(_list_stacks)
+        if ids := list(filter(is_finding_id, targets)):
+            account = self._session.clients.account_id
+            if stack := find_stack(ids, (StackId.from_ref(ref, account) for ref in refs)):
+                return stack.ref
+            if not names and not self._regions:
+                self._regions = (ALL_REGIONS,)
+                return self.find_owner(ids)
+            self._misses = [
+                f"The finding {ids[0]} belongs to none of the selected stacks of account {account}. Check "
+                "the id, the account, AWS_REGION and --deployment."
+            ]
+            raise self._build_not_found_error()
+        path, store = targets[0], self._stores[SourceKind.CLOUDFORMATION]
+        refs = search_templates(store, refs, path, lambda paths: bool(find_selector(path, paths)))
+        if len(refs) > 1:
+            raise UsageError(f"{path} is in {' and '.join(map(format_stack_name, refs))}. Name the stack.")
+        if not refs:
+            self._misses = [f"No selected stack has a resource with the construct path {path}."]
+            raise self._build_not_found_error()
+        return refs[0]
+
+    def print_coverage(self, refs: Sequence[StackRef]) -> None:
+        """Print to stderr how many stacks each source contributed, and where it was searched."""
+        parts = []
+        for kind, name in SOURCE_NAMES.items():
+            if kind in self._skipped:
+                parts.append(f"{name}: not searched ({self._skipped[kind]})")
+                continue
+            count = sum(ref.source is kind for ref in refs)
+            problem = "; NOT fully readable" if any(kind is source for source, _ in self.failures) else ""
+            place = self._searched.get(kind, "state bucket")
+            parts.append(f"{name}: {count:,} stack{'' if count == 1 else 's'} ({place}{problem})")
+        self._session.out.print_note(f"Covered {', '.join(parts)}")
+
+    def _select_by_name(self, name: str, *, nested: bool) -> list[StackRef]:
+        if is_construct_path(name):
+            refs = self._search(partial(_select_by_path, name, nested))
+        else:
+            refs = self._search(
+                lambda store, region: store.select([name], stack_region=region, nested=nested)
+            )
+        if not refs:
+            raise self._build_not_found_error(name)
+        if len({ref.source for ref in refs}) > 1 and not is_pattern(name):
+            raise UsageError(
+                f"Both cdkd and CloudFormation have a stack {format_untrusted(name)}. Use --source."
+            )
+        return refs
+
+    def _search(self, query: _Query) -> list[StackRef]:
+        """Run a query in each source and region. Errors are recorded in `failures`."""
+
+        def run(kind: SourceKind, region: str | None) -> Sequence[StackRef] | StateError:
+            try:
+                return query(self._stores[kind], region)
+            except StateError as error:
+                return error
+
+        places = [(kind, region) for kind in SourceKind for region in self._list_regions(kind)]
+        with ThreadPoolExecutor(MAX_CONCURRENT_LOADS) as pool:
+            results = list(pool.map(lambda place: run(*place), places))
+        refs: dict[StackRef, None] = {}
+        self._misses = []
+        for (kind, region), result in zip(places, results, strict=True):
+            if isinstance(result, StateNotFound):
+                self._misses.append(str(result))
+            elif isinstance(result, StateError):
+                self.failures[kind, region or ""] = str(result)
+            else:
+                refs |= dict.fromkeys(result)
+        if gaps := self._stores[SourceKind.CLOUDFORMATION].warnings:
+            self.failures[SourceKind.CLOUDFORMATION, ""] = " ".join(dict.fromkeys(gaps))
+        return list(refs)
+
+    def _list_regions(self, kind: SourceKind) -> Sequence[str | None]:
+        """Return the regions to search in a source, or nothing if it is skipped or unreadable."""
+        clients, store = self._session.clients, self._stores[kind]
+        if kind in self._skipped:
+            return ()
+        is_all = ALL_REGIONS in self._regions
+        if kind is SourceKind.CLOUDFORMATION:
+            regions = set(list_enabled_regions(clients) if is_all else self._regions or [clients.region])
+            self._searched[kind] = ", ".join(sorted(regions))
+            return sorted(regions)
+        try:
+            for warning in () if kind in self._searched else store.warnings:
+                self._session.out.warn(warning)
+            limit = "" if is_all else "".join(f", {name}" for name in self._regions)
+            self._searched[kind] = f"state bucket {store.control.bucket.name}{limit}"
+            regions = {ref.region for ref in store.list_stacks()} if is_all else set(self._regions)
+        except StateBucketNotFound:
+            if self._options["source"] or self._options["state_bucket"]:
+                raise
+            self._skipped[kind] = "the account has no state bucket"
+        except StateError as error:
+            self.failures[kind, ""] = str(error)
+        else:
+            return [*sorted(regions)] or [None]
+        return ()
+
+    def _downgrade_failures(self, kind: SourceKind) -> None:
+        """Only warn about an unreadable source, because the named stacks were found without it."""
+        for place in [place for place in self.failures if place[0] is kind]:
+            self._session.out.warn(f"{SOURCE_NAMES[kind]} was not fully searched. {self.failures.pop(place)}")
+
+    def _build_not_found_error(self, name: str = "") -> StateNotFound:
+        messages = [*self.failures.values(), *dict.fromkeys(self._misses)]
+        if name and SourceKind.CLOUDFORMATION not in self._skipped and not is_pattern(name):
+            with suppress(StateError):
+                known = {ref.name for ref in self._stores[SourceKind.CLOUDFORMATION].list_stacks()}
+                messages += [suggest_names(name, known, "CloudFormation has")] if known else []
+        messages += (f"{SOURCE_NAMES[kind]} was not searched: {why}." for kind, why in self._skipped.items())
+        return StateNotFound(" ".join(messages))
+
+
+def identifies_stack(target: str) -> bool:
+    """Return whether an argument is a finding id or a construct path, which need no stack name."""
+    return is_finding_id(target) or is_construct_path(target)
+
+
+def _list_stacks(store: StackSource, region: str | None) -> Sequence[StackRef]:
+    return store.select(all_stacks=True, stack_region=region)
+
+
+def _select_by_path(scope: str, nested: bool, store: StackSource, region: str | None) -> Sequence[StackRef]:
+    """Select whole stacks only, so that the path of one resource never reverts its neighbours."""
+
+    def is_inside(paths: Mapping[str, str]) -> bool:
+        return any(paths.values()) and all(contains_construct(scope, path) for path in paths.values() if path)
+
+    if store.kind is SourceKind.CDKD:
+        return ()
+    refs = search_templates(store, _list_stacks(store, region), scope, is_inside)
+    if not refs:
+        raise StateNotFound(
+            f"No stack in {region} has the construct path {format_untrusted(scope)}. To select a resource "
+            "in `drift`, use --only."
+        )
+    roots = [ref for ref in refs if not any(map(ref.is_nested_in, refs))]
+    return [ref for root in roots for ref in (root, *(store.list_nested(root) if nested else ()))]
