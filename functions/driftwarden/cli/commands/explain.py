@@ -131,8 +131,9 @@ def _load_scanner_data(
             (f for f in (*history.findings, *history.suppressed) if history.get_id(f) == name), None
         )
         # A partial scan does not replace the latest report, and that report omits an ended finding.
-        report = load_report_at(bucket, stack, tracked.last_seen) if tracked else None
-        report = report or load_latest_report(bucket, stack)
+        report = load_latest_report(bucket, stack)
+        if tracked and not (report and report.finished_at == tracked.last_seen):
+            report = load_report_at(bucket, stack, tracked.last_seen) or report
     except PublishError as error:
         session.out.warn(f"the history and the approval gate are not shown. {error}")
         return _ScannerData()
