@@ -46,7 +46,7 @@ def init(
     output: Path | None,
     **options: Any,
 ) -> int:
-    """Write a deployment configuration for the named stacks, or for all of both sources.
+    """Write a deployment configuration with a scanner per named stack, or one fleet for all stacks.
 
     It lists the secrets that the stacks reference, for you to review. No secret value is read, and an
     existing file is never overwritten.

@@ -32,7 +32,7 @@ def test_init_lists_root_stacks_and_nested_secrets(
     child = cloudformation.deploy("Shop-Data-1A", {"Queue": queue})
     cloudformation.deploy("Shop", {"Data": (NESTED, child.arn, {})})
     path = tmp_path / "config.toml"
-    result = run("init", "-o", str(path))
+    result = run("init", "Shop", "-o", str(path))
     (shop,) = load_config(path).stacks
     assert (shop.name, shop.source, shop.secrets) == ("Shop", "cloudformation", [secret])
     assert SECRET not in path.read_text() + result.output
@@ -40,7 +40,7 @@ def test_init_lists_root_stacks_and_nested_secrets(
 
 def test_fleet_file_scans_the_source_that_it_names(run: CliRunner, tmp_path: Path) -> None:
     path = str(tmp_path / "config.toml")
-    run("init", "-o", path)
+    run("init", "Shop", "-o", path)
     assert run("stacks", "--fleet", path).out == f"Shop ({REGION}, account {ACCOUNT}, CloudFormation)\n"
     (report,) = run("drift", "--all", "--fleet", path, "--json").reports
     assert [row["logicalId"] for row in report["drifted"]] == ["Queue"]

@@ -9,7 +9,6 @@ import boto3
 import pytest
 
 from infra.config.models import load_config
-from tests.support.cli import CDKD_NOTE
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, build_queue_state, put_state
 
 CONFIG = Path("watched-stacks.toml")
@@ -33,13 +32,31 @@ def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner)
     put_state("Shop", build_resources("secretsmanager:db"))
     put_state("Shop~Child", build_resources("ssm:/shop/token:1"))
     put_state("Shopping", {}, region="eu-west-1")
-    result = run("init", "--subscribe", "ops@example.com")
-    assert (result.status, result.err) == (0, CDKD_NOTE.replace("1 stack", "3 stacks"))
+    result = run("init", "Shop", "Shopping", "--subscribe", "ops@example.com")
+    assert result.status == 0
     shop, other = load_config(CONFIG).stacks
     assert shop.secrets == [secret["ARN"], f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/shop/token"]
     assert shop.secret_kms_key_arns == [key["Arn"]]
     assert other.model_dump(exclude_unset=True) == {"name": "Shopping", "region": "eu-west-1"}
     assert SECRET not in CONFIG.read_text() + result.output
+
+
+@pytest.mark.parametrize(
+    ("flags", "expected"),
+    [((), {}), (("--source", "cdkd", "--stack-region", REGION), {"source": "cdkd", "regions": [REGION]})],
+)
+def test_writes_one_fleet_unless_stacks_are_named(
+    run: CliRunner, flags: tuple[str, ...], expected: dict[str, Any]
+) -> None:
+    secret = boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)["ARN"]
+    put_state("Shop", build_resources("secretsmanager:db"))
+    put_state("Billing", {})
+    run("init", *flags)
+    config = load_config(CONFIG)
+    assert config.model_dump(exclude_unset=True) == {
+        "defaults": {},
+        "fleets": [{"name": "all", "secrets": [secret], **expected}],
+    }
 
 
 def test_records_the_key_of_the_state_bucket(run: CliRunner) -> None:
@@ -59,7 +76,7 @@ def test_warns_about_what_is_missing(run: CliRunner) -> None:
     warnings = run("init").err
     for expected in ("secrets of Broken are not listed", "Could not describe gone", "no subscriber"):
         assert expected in warnings
-    assert len(load_config(CONFIG).stacks) == 2
+    assert load_config(CONFIG).fleets
 
 
 def test_never_overwrites_a_file(run: CliRunner) -> None:

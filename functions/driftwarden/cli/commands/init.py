@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.cli.commands.session import CommandSession, load_states
-from driftwarden.cli.stack_search import StackSearch
+from driftwarden.cli.stack_search import ALL_REGIONS, StackSearch
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
@@ -21,7 +22,7 @@ from driftwarden.secrets.references import SECRETS_MANAGER
 from driftwarden.state.keys import DEFAULT_PREFIX
 
 _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/configuration.md
-# Review `secrets`: the stack's scanner may read those values to compare the properties that use them."""
+# Review `secrets`: a table's scanner may read those values to compare the properties that use them."""
 
 
 def write_config(
@@ -36,7 +37,7 @@ def write_config(
 
     Args:
         session: The command's clients, state store and output.
-        names: The stacks to include. Without any, all are included.
+        names: The stacks that get a scanner of their own. Without any, one fleet watches all stacks.
         path: The TOML file to create.
         options: The options that select the sources and regions.
         subscribers: Values for `alert_subscriptions`.
@@ -62,18 +63,26 @@ def write_config(
         groups |= _load_stack_groups(search.open_session(kind), [ref for ref in refs if ref.source is kind])
     has_state = any(ref.source is SourceKind.CDKD for ref in refs)
     defaults = {
-        "schedule": "rate(1 hour)",
         "alert_subscriptions": list(dict.fromkeys(subscribers)),
         **(_build_state_settings(session, options["state_prefix"]) if has_state else {}),
     }
-    tables = [_format_table("[[stacks]]", _build_stack_table(session, *group)) for group in groups.items()]
+    if names:
+        tables = [
+            _format_table("[[stacks]]", _build_stack_table(session, *group)) for group in groups.items()
+        ]
+    else:
+        regions = [] if ALL_REGIONS in options["regions"] else list(options["regions"])
+        fleet = {"name": "all", "source": options["source"], "regions": regions}
+        tables = [
+            _format_table("[[fleets]]", fleet | _list_secrets(session, chain(*groups.values()), "the fleet"))
+        ]
     with path.open("x", encoding="utf-8") as file:
         file.write("\n\n".join([_HEADER, _format_table("[defaults]", defaults), *tables]) + "\n")
     if not subscribers:
         session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
     option = "" if path == Path("infra/watched-stacks.toml") else f" CONFIG={path}"
     session.out.print_line(
-        f"Wrote {path} with {len(groups)} stack(s). Review it, then run: make deploy{option}"
+        f"Wrote {path} for {len(groups)} stack(s). Review it, then run: make deploy{option}"
     )
 
 
@@ -102,20 +111,24 @@ def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dic
 def _build_stack_table(
     session: CommandSession, ref: StackRef, states: Sequence[StackState]
 ) -> dict[str, Sequence[str]]:
-    secrets, keys = set(), set()
-    for read in sorted({read for state in states for read in get_required_reads(state)}):
-        with _warn_on_failure(session, read.name, f"`secrets` of stack {ref.name}"):
-            arn, key_id = _describe_secret(session.clients, read)
-            secrets.add(arn)
-            with _warn_on_failure(session, f"KMS key {key_id}", f"`secret_kms_key_arns` of stack {ref.name}"):
-                keys.add(_find_customer_key(session.clients, key_id, read.region))
     return {
         "name": ref.name,
         "region": ref.region or session.clients.region,
         "source": "" if ref.source == SourceKind.CDKD else ref.source.value,
-        "secrets": sorted(secrets),
-        "secret_kms_key_arns": sorted(keys - {""}),
+        **_list_secrets(session, states, f"stack {ref.name}"),
     }
+
+
+def _list_secrets(session: CommandSession, states: Iterable[StackState], table: str) -> dict[str, list[str]]:
+    """Return the settings that let a scanner resolve the stacks' references. Warnings name the `table`."""
+    secrets, keys = set(), set()
+    for read in sorted({read for state in states for read in get_required_reads(state)}):
+        with _warn_on_failure(session, read.name, f"`secrets` of {table}"):
+            arn, key_id = _describe_secret(session.clients, read)
+            secrets.add(arn)
+            with _warn_on_failure(session, f"KMS key {key_id}", f"`secret_kms_key_arns` of {table}"):
+                keys.add(_find_customer_key(session.clients, key_id, read.region))
+    return {"secrets": sorted(secrets), "secret_kms_key_arns": sorted(keys - {""})}
 
 
 def _describe_secret(clients: Clients, read: SecretRead) -> tuple[str, str]:
