@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.core.model import DeletedResource, LiveResource, Outcome
-from tests.cloudformation.conftest import CUSTOM, TRUST, UNKNOWN_VALUE, Account
+from tests.cloudformation.conftest import CUSTOM, STUBS, TRUST, UNKNOWN_VALUE, Account
 
 REVERT = ("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
 ACCEPT = ("drift", "Shop", "--accept", "--yes")
@@ -366,4 +366,15 @@ def test_edit_is_found_when_the_declared_value_becomes_unknown(
     assert account.find_drift() == account.find_drift() == expected
     assert all(f.severity.level in ("critical", "high") for f in account.scan().findings)
     put_policy(account, bucket)
+    assert account.find_drift() == []
+
+
+def test_log_group_without_a_log_format_is_not_drift(
+    account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    config = {"LogGroup": "/shop/worker"}
+    account.deploy_function(None, {}).template["Resources"]["Worker"]["Properties"]["LoggingConfig"] = config
+    response = account.client("lambda").get_function(FunctionName="worker")
+    response["Configuration"]["LoggingConfig"] = config
+    monkeypatch.setitem(STUBS, "GetFunction", response)
     assert account.find_drift() == []

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.cloudformation.conftest import CUSTOM, QUEUE, TRUST, UNKNOWN_VALUE, Account
+from tests.cloudformation.conftest import CUSTOM, QUEUE, STUBS, TRUST, UNKNOWN_VALUE, Account
 from tests.support.assembly import get_verdicts, write_assembly
 from tests.support.cli import CliResult
 from tests.support.cloudformation import NESTED, FakeStack
@@ -246,6 +246,19 @@ def test_added_child_is_lost_with_its_parent_or_to_a_new_declaration(account: Ac
         new = change(stack)
         new["Resources"]["Policy"] = {"Type": "AWS::SQS::QueuePolicy", "Properties": properties}
         assert list(get_verdicts(check(account, new)).values()) == [verdict]
+
+
+def test_advice_for_an_addition_is_a_valid_declaration(
+    account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = account.deploy_function(None, {})
+    arn = "arn:aws:lambda:us-east-1:123456789012:function:worker"
+    url = {"FunctionArn": arn, "FunctionUrl": "https://a.lambda-url.us-east-1.on.aws/", "AuthType": "NONE"}
+    monkeypatch.setitem(STUBS, "ListFunctionUrlConfigs", {"FunctionUrlConfigs": [url]})
+    (report,) = check(account, change(stack, "Worker", FunctionName="other"), "--json").reports["stacks"]
+    (keep,) = [item["keep"] for item in report["findings"] if item["kind"] == "addition"]
+    assert keep["value"] == {"AuthType": "NONE"}
+    assert "as AWS::Lambda::Url. Refer to Worker in TargetFunctionArn" in keep["advice"]
 
 
 def test_policy_of_another_stack_does_not_fail_an_update(account: Account) -> None:

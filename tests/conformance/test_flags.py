@@ -24,6 +24,11 @@ def test_the_only_stack_is_selected_by_default(account: Account) -> None:
     assert list_selected(account) == ["Shop/us-east-1"]
 
 
+def test_stack_without_resources_is_incomplete_only_with_strict(account: Account) -> None:
+    put_state({})
+    assert (account.drift().status, account.drift("--strict").status) == (0, 2)
+
+
 def test_several_stacks_require_names_or_all(account: Account) -> None:
     names = ("Api", "Shop", "Web")
     for name in names:

@@ -46,7 +46,9 @@ def test_id_alone_selects_one_finding_of_one_stack(action: str, harness: Any, qu
 def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5, DelaySeconds=9)
     queue.scan()
-    assert run("explain", TIMEOUT).out == run("explain", "Shop", "Orders").out
+    by_id, by_name = run("explain", TIMEOUT).out, run("explain", "Shop", "Orders").out
+    assert by_id.partition("NEXT STEP")[0] == by_name.partition("NEXT STEP")[0]
+    assert "Orders:VisibilityTimeout" in by_id.partition("NEXT STEP\n")[2].splitlines()[0]
     assert [entry["id"] for entry in json.loads(run("history", TIMEOUT, "--json").out)["findings"]] == [
         TIMEOUT
     ]

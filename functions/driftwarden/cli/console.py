@@ -146,7 +146,7 @@ class ConsoleOutput:
 
     def print_json(self, value: object) -> None:
         """Print a value to stdout as redacted, indented JSON."""
-        self._write(self._redactor.redact(value))
+        self.write_document([dumps(self._redactor.redact(value), indent=True) + b"\n"], None)
 
     def enable_debug_logging(self) -> None:
         """Print this package's log records below the WARNING level."""
@@ -188,11 +188,6 @@ class ConsoleOutput:
                 yield lambda done, total: bar.update(task, completed=done, total=total)
             finally:
                 self._bar = None
-
-    def _write(self, value: object) -> None:
-        # Write bytes so that JSON is UTF-8 in any locale.
-        sys.stdout.flush()
-        sys.stdout.buffer.write(dumps(value, indent=True) + b"\n")
 
     def _print(self, console: Console, line: StyledLine) -> None:
         text, style = self._redactor.sanitize_text(line.text), _STYLES[line.style]

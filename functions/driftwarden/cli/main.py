@@ -35,7 +35,6 @@ from driftwarden.cli.predeploy import predeploy
 from driftwarden.cli.revert import revert
 from driftwarden.cli.stack_search import StackSearch
 from driftwarden.cli.triage import history, index
-from driftwarden.cli.types import types
 from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.safe_json import dumps
@@ -100,7 +99,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, revert, history, index, types, completion):
+for command in (init, scan, doctor, predeploy, revert, history, index, completion):
     program.add_command(command)
 
 
@@ -243,6 +242,18 @@ def permissions(redactor: Redactor, /, *, stack: str, revert: bool, **options: A
     search = StackSearch(create_session(redactor, options), options, [stack])
     ref = search.select_one(stack)
     return print_permissions(search.open_session(ref.source), ref, revert=revert)
+
+
+@program.command(hidden=True)
+@click.argument("names", nargs=-1, metavar="[TYPE]...")
+def types(*, names: tuple[str, ...]) -> int:
+    """Show how resource types are read and reverted, and the IAM actions required."""
+    from driftwarden.cli.type_facts import format_type_support
+    from driftwarden.resources.registry import list_types
+
+    for name in names or (spec.name for spec in list_types()):
+        click.echo("\n  ".join([name, *format_type_support(name)]))
+    return 0
 
 
 @program.command(hidden=True)

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator
 from typing import Final
 
 from driftwarden.core.errors import UsageError
@@ -19,102 +18,54 @@ from driftwarden.resources.schema import get_schema
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.types import Prop, ResourceType
 
-CLOUD_CONTROL: Final = "Cloud Control"
 _TYPE_NAME_SEGMENTS: Final = 3
 
 
-@dataclass(frozen=True, slots=True)
-class TypeSupport:
-    """Read and revert support for one resource type.
-
-    Attributes:
-        read_by: boto3 service name, or "Cloud Control".
-        calls: Read operations in call order, excluding those made by a custom reader.
-        not_read: Reason, by property path, why a property is not read.
-        writes: Revert operations in call order; empty if the type cannot be updated in place.
-        written: Properties that can be reverted.
-        read_actions: IAM actions needed to read the type.
-        batch_actions: Optional IAM actions for batch reads.
-        write_actions: Additional IAM actions needed to revert.
-        additions: How each collection of children is listed and removed, by its name.
-        removal_actions: Additional IAM actions needed to remove additions.
-    """
-
-    name: str
-    read_by: str
-    calls: tuple[str, ...]
-    not_read: dict[str, str]
-    writes: tuple[str, ...]
-    written: tuple[str, ...]
-    read_actions: tuple[str, ...]
-    batch_actions: tuple[str, ...]
-    write_actions: tuple[str, ...]
-    additions: dict[str, str]
-    removal_actions: tuple[str, ...]
-
-    def to_json(self) -> dict[str, object]:
-        """Return the object that `driftwarden types --json` prints."""
-        return {
-            "type": self.name,
-            "readBy": self.read_by,
-            "calls": list(self.calls),
-            "notRead": self.not_read,
-            "writes": list(self.writes),
-            "written": list(self.written),
-            "readActions": list(self.read_actions),
-            "batchActions": list(self.batch_actions),
-            "writeActions": list(self.write_actions),
-            "additions": self.additions,
-            "removalActions": list(self.removal_actions),
-        }
-
-
-def describe_types(names: Iterable[str]) -> list[TypeSupport]:
-    """Describe the named resource types, or all registered types if `names` is empty.
+def format_type_support(name: str) -> Iterator[str]:
+    """Yield the lines that describe how one type is read and reverted.
 
     Raises:
-        UsageError: A name is malformed or the type is never compared.
+        UsageError: The name is malformed or the type is never compared.
     """
-    return [_describe_type(name) for name in names or (spec.name for spec in list_types())]
-
-
-def _describe_type(name: str) -> TypeSupport:
     segments = name.split("::")
     if is_skipped(name) or len(segments) != _TYPE_NAME_SEGMENTS or not all(segments):
         raise UsageError(f"{name} is not a comparable resource type; use a name like AWS::SQS::Queue")
     spec = get_declaration(name)
-    sdk_spec = spec if spec is not None and spec.has_reader else None
-    writes = (
-        [call.operation for write in sdk_spec.writes for call in list_write_operations(write)]
-        if sdk_spec
-        else []
-    )
-    return TypeSupport(
-        name=name,
-        read_by=sdk_spec.service if sdk_spec else CLOUD_CONTROL,
-        calls=tuple(call.operation for call in (*sdk_spec.calls, *sdk_spec.extra_read_calls))
-        if sdk_spec
-        else ("GetResource",),
-        not_read=dict(_list_unread_properties(spec)) if spec else {},
-        writes=tuple(dict.fromkeys(writes)) if sdk_spec else ("UpdateResource",),
-        written=tuple(sorted(path for path, prop in spec.properties.items() if prop.write)) if spec else (),
-        read_actions=list_read_actions([name]),
-        batch_actions=list_batch_actions([name]),
-        write_actions=list_write_actions([name]),
-        additions=dict(_describe_children(name)),
-        removal_actions=list_removal_actions([name]),
-    )
+    reader, calls, writes = "Cloud Control", ["GetResource"], ["UpdateResource"]
+    if spec and spec.has_reader:
+        reader, calls = spec.service, [call.operation for call in (*spec.calls, *spec.extra_read_calls)]
+        writes = [call.operation for write in spec.writes for call in list_write_operations(write)]
+    yield f"read by {reader}: {', '.join(calls) or 'custom reader'}"
+    yield f"read permissions: {', '.join(list_read_actions([name])) or 'none'}"
+    if actions := list_batch_actions([name]):
+        yield f"batch read permissions: {', '.join(actions)}"
+    for path, reason in list_unread_properties(spec) if spec else ():
+        yield f"not read: {path} ({reason})"
+    yield from _describe_children(name)
+    if actions := list_removal_actions([name]):
+        yield f"removal permissions: {', '.join(actions)}"
+    if recreation := find_recreation(name):
+        restores = (call.operation for write in recreation.writes for call in list_write_operations(write))
+        yield "if deleted, put back by " + ", ".join(call for call in restores if "Delete" not in call)
+    if not writes:
+        yield "cannot be reverted in place"
+        return
+    yield f"reverted by {', '.join(dict.fromkeys(writes))}"
+    yield f"revert permissions: {', '.join(list_write_actions([name]))}"
+    if spec and (written := sorted(path for path, prop in spec.properties.items() if prop.write)):
+        yield f"properties that a revert writes: {', '.join(written)}"
 
 
-def _describe_children(name: str) -> Iterator[tuple[str, str]]:
+def _describe_children(name: str) -> Iterator[str]:
     parent = find_parent_type(name)
     for collection in parent.children if parent else ():
         operations = " and ".join(write.operation for write in collection.writes)
         removal = f"removed by {operations}" if operations else f"only reported: {collection.removal}"
-        yield collection.name, f"listed by {collection.calls[0].operation}; {removal}"
+        yield f"additions: {collection.name} (listed by {collection.calls[0].operation}; {removal})"
 
 
-def _list_unread_properties(spec: ResourceType) -> Iterator[tuple[str, str]]:
+def list_unread_properties(spec: ResourceType) -> list[tuple[str, str]]:
+    """Return each property that the type's reader does not return, with the reason."""
     reasons = {
         path: _get_unread_reason(prop) for path, prop in spec.properties.items() if _get_unread_reason(prop)
     }
@@ -131,38 +82,13 @@ def _list_unread_properties(spec: ResourceType) -> Iterator[tuple[str, str]]:
         reasons |= dict.fromkeys(uncovered, "not supported yet")
     for item in spec.expansions:
         reasons |= dict.fromkeys(item.inputs, f"compared as {', '.join((*item.children, *item.targets))}")
-    yield from sorted(reasons.items())
+    return sorted(reasons.items())
 
 
 def _get_unread_reason(prop: Prop) -> str:
     if prop.unreadable_reason or prop.response_path is not None:
         return prop.unreadable_reason
     return f"compared as {prop.alternate}" if prop.alternate else ""
-
-
-def format_type_support(support: TypeSupport) -> Iterator[str]:
-    """Yield the text description of one type, line by line."""
-    yield support.name
-    yield f"  read by {support.read_by}: {', '.join(support.calls) or 'custom reader'}"
-    yield f"  read permissions: {', '.join(support.read_actions) or 'none'}"
-    if support.batch_actions:
-        yield f"  batch read permissions: {', '.join(support.batch_actions)}"
-    for path, reason in support.not_read.items():
-        yield f"  not read: {path} ({reason})"
-    for name, description in support.additions.items():
-        yield f"  additions: {name} ({description})"
-    if support.removal_actions:
-        yield f"  removal permissions: {', '.join(support.removal_actions)}"
-    if recreation := find_recreation(support.name):
-        calls = (call.operation for write in recreation.writes for call in list_write_operations(write))
-        yield "  if deleted, put back by " + ", ".join(name for name in calls if "Delete" not in name)
-    if not support.writes:
-        yield "  cannot be reverted in place"
-        return
-    yield f"  reverted by {', '.join(support.writes)}"
-    yield f"  revert permissions: {', '.join(support.write_actions)}"
-    if support.written:
-        yield f"  properties that a revert writes: {', '.join(support.written)}"
 
 
 _PAGE_HEADER: Final = """# Resource types
@@ -176,7 +102,7 @@ are not listed are read and reverted through Cloud Control, which needs `cloudfo
 def render_types_page() -> str:
     """Render all registered types as a Markdown page."""
     blocks = [_PAGE_HEADER]
-    for support in describe_types(()):
-        name, *rest = format_type_support(support)
-        blocks.append("\n".join([f"## {name}", "", *(f"- {line.strip()}" for line in rest), ""]))
+    for spec in list_types():
+        lines = (f"- {line}" for line in format_type_support(spec.name))
+        blocks.append("\n".join([f"## {spec.name}", "", *lines, ""]))
     return "\n".join(blocks)

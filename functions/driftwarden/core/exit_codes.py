@@ -13,7 +13,7 @@ CLEAN: Final = 0
 DRIFTED: Final = 1
 """A resource drifted or was deleted. A crash exits with the same code."""
 INCOMPLETE: Final = 2
-"""No drift was found, but there is a gap that the user can clear, or a deployment has not succeeded."""
+"""No drift was found, but there is a gap that the user can clear, or the stack is empty or unsettled."""
 
 
 def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | None = None) -> int:

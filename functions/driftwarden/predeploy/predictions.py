@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from driftwarden.compare.elements import get_element, get_property, has_pairs, is_list_element, unwrap_pair
@@ -12,6 +13,8 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
 from driftwarden.predeploy.report import Prediction, Verdict
+from driftwarden.resources.schema import get_schema
+from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK, ResolvedBaseline, build_finding, mask_value, resolve_baseline
@@ -91,9 +94,32 @@ def _advise(result: ResourceScanResult, difference: Difference, finding: Finding
     note = f" (with a secret reference in place of {MASK})" if MASK in str(live) else ""
     if finding.kind is Kind.ADDITION:
         addition = result.children.additions.get(difference.path) if result.children else None
-        types = [item.resource_type for item in addition.collection.declared_by] if addition else []
-        return f"declare it{f' as {types[0]}' if types else ''}, with these settings{note}", live
+        return _advise_declaration(addition.collection.declared_by if addition else (), finding, note)
     parent = get_property(finding.resource_type, path[:-1])
     if has_pairs(parent) or not is_list_element(parent, difference.live):
         return f"set {format_path(path)}{note} to", live
     return f"declare this element of {format_path(path[:-1])}{note}", live
+
+
+def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str) -> tuple[str, Redacted]:
+    """Convert the API's description of an added child to properties, and name those that it lacks."""
+    if not types:
+        return f"declare it. AWS describes it{note} as", finding.live
+    declared_by, live = types[0], finding.live
+    schema = get_schema(declared_by.resource_type)
+    fields = live if isinstance(live, Mapping) else {}
+    read_only = {path[0] for path in schema.read_only if len(path) == 1} if schema else set()
+    writable = (
+        {k: schema.root.get_field(k) for k in schema.root.properties if k not in read_only} if schema else {}
+    )
+    parent = declared_by.parent.partition(".")[0]
+    values = {name: value for name, value in fields.items() if name in writable and name != parent}
+    missing = [name for name, shape in writable.items() if shape.required and name not in (*values, parent)]
+    others = [name for name in fields if name not in writable and name not in read_only]
+    sentences = [f"declare it as {declared_by.resource_type}"]
+    sentences += [f"Refer to {finding.logical_id} in {declared_by.parent}"] if parent else []
+    sentences += [f"Set the required {', '.join(missing)}"] if missing else []
+    if not values:
+        return ". ".join([*sentences, f"AWS describes it{note} as"]), live
+    sentences += [f"Check whether the live {', '.join(others)} need a property"] if others else []
+    return ". ".join([*sentences, f"Use these properties{note}"]), Redacted(values)

@@ -282,7 +282,8 @@ def _evaluate_stack(
         resources=tuple(redactor.redact_resource(result.resource) for result in ordered),
         policy=settings.policy,
         origin=state.origin,
-        is_unsettled=not state.is_stable,
+        # `cdkd drift` exits 0 for a state without resources.
+        is_unsettled=not state.is_stable or (settings.strict and not state.records and not state.unreadable),
         warnings=tuple(map(redactor.redact_text, warnings)),
     )
     return StackScanDetails(scanner=scanner, settings=settings, results=results, report=report)

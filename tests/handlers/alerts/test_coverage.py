@@ -96,7 +96,7 @@ def test_empty_stack_alerts_once_and_ends_no_finding(
     assert [notice["kind"] for notice in alert["notices"]] == ["coverageLost"]
     assert (alert["closed"], [entry["type"] for entry in alert["unverified"]]) == ([], [TYPES["Role"]])
     assert not stack.scan()
-    assert stack.response["exitStatus"] == (2 if create is WatchedCloudFormationStack else 0)
+    assert stack.response["exitStatus"] == 2
 
 
 def test_empty_resource_list_fails_the_scan(stack: EditedStack) -> None:

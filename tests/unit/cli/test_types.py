@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
 
-from driftwarden.cli.type_facts import describe_types, render_types_page
+from driftwarden.cli.type_facts import list_unread_properties, render_types_page
 from driftwarden.resources.registry import list_types
 from tests.unit.cli.conftest import CliRunner
 
 
 def test_shows_operations_and_iam_actions(run: CliRunner) -> None:
-    result = run("types", "AWS::SQS::Queue", "--json")
-    (queue,) = json.loads(result.out)
-    assert result.status == 0
-    assert (queue["readBy"], queue["calls"]) == ("sqs", ["GetQueueAttributes", "ListQueueTags"])
-    assert queue["readActions"] == ["sqs:GetQueueAttributes", "sqs:ListQueueTags"]
-    assert "sqs:SetQueueAttributes" in queue["writeActions"]
-    assert "VisibilityTimeout" in queue["written"]
+    text = run("types", "AWS::SQS::Queue").out
+    assert "  read by sqs: GetQueueAttributes, ListQueueTags\n" in text
+    assert "read permissions: sqs:GetQueueAttributes, sqs:ListQueueTags\n" in text
+    assert "sqs:SetQueueAttributes" in text.partition("revert permissions")[2]
+    assert "VisibilityTimeout" in text.partition("a revert writes")[2]
 
 
 def test_shows_unread_properties_with_reason(run: CliRunner) -> None:
@@ -28,9 +25,9 @@ def test_shows_unread_properties_with_reason(run: CliRunner) -> None:
 
 
 def test_unregistered_type_uses_cloud_control(run: CliRunner) -> None:
-    (unknown,) = json.loads(run("types", "AWS::Foo::Bar", "--json").out)
-    assert (unknown["readBy"], unknown["writes"]) == ("Cloud Control", ["UpdateResource"])
-    assert unknown["readActions"] == ["cloudformation:GetResource"]
+    text = run("types", "AWS::Foo::Bar").out
+    assert "read by Cloud Control: GetResource\n  read permissions: cloudformation:GetResource\n" in text
+    assert "reverted by UpdateResource" in text
 
 
 def test_shows_type_cannot_be_reverted(run: CliRunner) -> None:
@@ -44,15 +41,16 @@ def test_rejects_invalid_type_name(run: CliRunner, name: str) -> None:
     assert f"{name} is not a comparable resource type" in result.err
 
 
-def test_lists_all_types_by_default() -> None:
-    assert [facts.name for facts in describe_types(())] == [spec.name for spec in list_types()]
+def test_lists_all_types_by_default(run: CliRunner) -> None:
+    names = [line for line in run("types").out.splitlines() if not line.startswith(" ")]
+    assert names == [spec.name for spec in list_types()]
 
 
 def test_read_and_unread_properties_are_disjoint() -> None:
     for spec in list_types():
-        (facts,) = describe_types([spec.name])
+        unread = dict(list_unread_properties(spec))
         unreadable = {name for name, prop in spec.properties.items() if prop.unreadable_reason}
-        assert not (set(spec.readable_properties) - unreadable) & facts.not_read.keys(), spec.name
+        assert not (set(spec.readable_properties) - unreadable) & unread.keys(), spec.name
 
 
 def test_the_page_of_types_lists_every_declared_type() -> None:

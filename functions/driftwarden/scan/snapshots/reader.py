@@ -22,7 +22,7 @@ from driftwarden.scan.snapshots.hashing import create_hasher
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes, decrypt_key
 from driftwarden.scan.snapshots.store import load_backup
 
-NOT_CHECKED = "Changes that only a snapshot shows, such as replaced code, were not checked."
+NOT_CHECKED = "Changes that only a snapshot shows, such as a changed secret value, were not checked."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

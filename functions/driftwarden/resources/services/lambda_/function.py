@@ -64,8 +64,7 @@ def _convert_environment(environment: Any) -> dict[str, Any]:
 
 
 def _convert_logging(config: Any) -> Any:
-    picked = pick("LogFormat", "ApplicationLogLevel", "SystemLogLevel", "LogGroup")(config)
-    return picked if "LogFormat" in picked else ABSENT
+    return pick("LogFormat", "ApplicationLogLevel", "SystemLogLevel", "LogGroup")(config) or ABSENT
 
 
 def _convert_runtime_management(config: Any) -> Any:
