@@ -255,7 +255,7 @@ def test_advice_for_an_addition_is_a_valid_declaration(
     arn = "arn:aws:lambda:us-east-1:123456789012:function:worker"
     url = {"FunctionArn": arn, "FunctionUrl": "https://a.lambda-url.us-east-1.on.aws/", "AuthType": "NONE"}
     monkeypatch.setitem(STUBS, "ListFunctionUrlConfigs", {"FunctionUrlConfigs": [url]})
-    (report,) = check(account, change(stack, "Worker", FunctionName="other"), "--json").reports["stacks"]
+    (report,) = check(account, change(stack, "Worker", FunctionName="other")).reports["stacks"]
     (keep,) = [item["keep"] for item in report["findings"] if item["kind"] == "addition"]
     assert keep["value"] == {"AuthType": "NONE"}
     assert "as AWS::Lambda::Url. Refer to Worker in TargetFunctionArn" in keep["advice"]

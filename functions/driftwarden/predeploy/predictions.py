@@ -11,7 +11,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
+from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, mark_redacted
 from driftwarden.predeploy.report import Prediction, Verdict
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
@@ -122,4 +122,4 @@ def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str
     if not values:
         return ". ".join([*sentences, f"AWS describes it{note} as"]), live
     sentences += [f"Check whether the live {', '.join(others)} need a property"] if others else []
-    return ". ".join([*sentences, f"Use these properties{note}"]), Redacted(values)
+    return ". ".join([*sentences, f"Use these properties{note}"]), mark_redacted(values)
