@@ -6,6 +6,7 @@ protection. Both commands therefore look up the deployed stacks in CloudFormatio
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
@@ -16,18 +17,20 @@ from pathlib import Path
 from typing import Final
 
 import click
-from botocore.exceptions import WaiterError
+from botocore.exceptions import ClientError, WaiterError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
 from driftwarden.fleet.deployment import Deployment, find_deployment, translate_aws_errors
-from infra.config.layout import list_dependent_stacks
+from infra.config.layout import get_members_stack_name, list_dependent_stacks, list_stack_set_targets
 from infra.config.models import DeploymentConfig, load_config
 from infra.config.review import reject_placeholders
+from infra.stack_set_parameters import resolve_parameters
 
 _INFRA_DIR: Final = Path(__file__).parent
 _PREVIEW_ARGUMENTS: Final = ("--no-execute", "--execute=false", "prepare-change-set")
 _NO_DIFFERENCES: Final = re.compile(r"Number of stacks with differences: 0$", re.MULTILINE)
+_STACK_SET_NOTICE: Final = "The stack sets create or update IAM roles in the accounts of the organization."
 _FAILED_CREATIONS: Final = ("ROLLBACK_COMPLETE", "ROLLBACK_FAILED")
 _WAITER_CONFIG: Final = {"Delay": 3, "MaxAttempts": 1200}
 
@@ -66,6 +69,8 @@ def deploy(
     profile_option = ["--profile", profile] if profile else []
     assembly = _INFRA_DIR / output
     common = [*(f"--context={key}={value}" for key, value in values.items()), *profile_option]
+    has_stack_sets = not is_local and not list_stack_set_targets(config).is_empty
+    parameters = resolve_parameters(clients, config) if has_stack_sets else {}
     if require_approval:
         options = [f"--output={assembly}", f"--require-approval={require_approval}", *(["--yes"] * yes)]
     else:
@@ -73,9 +78,14 @@ def deploy(
         # With --ci, the differences go to stdout, and errors still go to stderr.
         diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
         changes = _run_cdk([*diff, f"--output={assembly}", *common], clients.region, capture=True)
+        if config.organization_id and has_stack_sets:
+            changes += describe_stack_set_changes(clients, get_members_stack_name(config), assembly)
         review_permissions(changes, assembly / "permission-changes.txt", clients, ask=not (yes or is_local))
         # Deploy the assembly that was reviewed instead of synthesizing another.
         options = [f"--app={assembly}", "--require-approval=never"]
+    options += [
+        f"--parameters={get_members_stack_name(config)}:{key}={value}" for key, value in parameters.items()
+    ]
     if (os.environ.get("CI") or not sys.stderr.isatty()) and "--progress" not in " ".join(cdk_arguments):
         # Without a progress bar, the CDK prints every stack event.
         options.append("--progress=errors-only")
@@ -92,6 +102,18 @@ def deploy(
     click.echo(deployment.format_command("scan", *profile_option))
 
 
+def describe_stack_set_changes(clients: Clients, stack: str, assembly: Path) -> str:
+    """Return a notice if the stack sets change. `cdk diff` does not look into their templates."""
+    template = json.loads((assembly / f"{stack}.template.json").read_text(encoding="utf-8"))
+    with suppress(ClientError):
+        if (
+            clients.retrying_client("cloudformation").get_template(StackName=stack)["TemplateBody"]
+            == template
+        ):
+            return ""
+    return f"\n{_STACK_SET_NOTICE} Their templates are in {assembly}/assembly-*.\n"
+
+
 def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool) -> None:
     """Save the output of `cdk diff --security-only`, summarize it, and ask once for all stacks.
 
@@ -99,13 +121,15 @@ def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool)
         click.Abort: The user declined, or there is no input.
     """
     path.write_text(changes, encoding="utf-8")
-    if _NO_DIFFERENCES.search(changes):
+    if _NO_DIFFERENCES.search(changes) and _STACK_SET_NOTICE not in changes:
         click.echo("This deployment adds no permissions.")
         return
     click.echo(f"This deployment adds permissions in {clients.region} of account {clients.account_id}:")
     for section in changes.split("\nStack ")[1:]:
         added, removed = (section.count(f"\n│ {sign} │") for sign in "+-")
         click.echo(f"  {section.split()[0]}: {added} IAM statements added, {removed} removed")
+    if _STACK_SET_NOTICE in changes:
+        click.echo(f"  {_STACK_SET_NOTICE}")
     click.echo(f"All changes are in {path}")
     while ask:
         answer = click.prompt("Deploy them", type=click.Choice(["yes", "no", "show"], case_sensitive=False))
@@ -148,7 +172,7 @@ def prepare_update(clients: Clients, config: DeploymentConfig) -> None:
 
 
 def delete_unused_stacks(deployment: Deployment, config: DeploymentConfig) -> None:
-    """Delete the scanner and fleet stacks that `config` no longer produces. They contain no reports."""
+    """Delete the dependent stacks that `config` no longer produces. They contain no reports."""
     needed = list_dependent_stacks(config)
     delete_stacks(
         deployment.clients, [stack.name for stack in deployment.dependents if stack.name not in needed]

@@ -24,6 +24,8 @@ from infra.config.fields import (
 from infra.config.grants import ReadGrants, is_template_reader
 from infra.config.state_file import read_state_file
 
+MAX_FORWARDING_ACCOUNTS: Final = 600
+"""Number of account ids that fit the policy of the event bus."""
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
 _REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)
 _WITH_ROLE: Final = "with role_arn; grant it to that role in its account"
@@ -166,12 +168,24 @@ class ScheduledFleet(StackTable, FleetDefinition):
     digest: bool = False
     """Send one alert per run and owner instead of one per stack."""
 
+    def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
+        fleet = super().apply_defaults(defaults)
+        is_requested = "watch_events" in self.model_fields_set | defaults.model_fields_set
+        if len(self.role_arns) > MAX_FORWARDING_ACCOUNTS and not is_requested:
+            return fleet.model_copy(update={"watch_events": False})
+        return fleet
+
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         return super()._list_inapplicable_defaults(defaults) | ({"chat"} if self.digest else set())
 
     def _validate(self) -> None:
         super()._validate()
         self._reject_unless(bool(self.organization_id), ["units", "revert_units"], "without organization_id")
+        self._reject_unless(
+            not self.organization_id,
+            ["state_bucket"],
+            "with organization_id; each account has its own bucket",
+        )
         if self.profile:
             raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:

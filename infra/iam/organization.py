@@ -14,6 +14,8 @@ from infra.config.tables import ScheduledFleet
 MEMBER_ROLE_JUSTIFICATION: Final = (
     "The role has one name in every account, and a condition names the organization."
 )
+FORWARDER_ROLE_PREFIX: Final = "driftwarden-forwarder-"
+"""Followed by the region."""
 UNIT_ACTIONS: Final = (
     "organizations:ListAccountsForParent",
     "organizations:ListOrganizationalUnitsForParent",

@@ -17,6 +17,7 @@ from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
 from infra.config.models import ScheduledFleet, WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.iam.organization import FORWARDER_ROLE_PREFIX, get_member_role_arn
 from infra.iam.principals import allow_key_use
 from infra.iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
@@ -98,7 +99,14 @@ class ChangeEventPipeline(Construct):
         """Create the bus for forwarded events, so that no other account needs access to the default bus."""
         roles = [role for table in (*self._stacks, *fleets) for role in table.reader_role_arns]
         accounts = sorted({role.split(":")[4] for role in roles})
-        senders = {"Accounts": {"aws:PrincipalAccount": accounts}} if accounts else {}
+        senders: dict[str, object] = (
+            {"Accounts": {"StringEquals": {"aws:PrincipalAccount": accounts}}} if accounts else {}
+        )
+        for organization_id in {fleet.organization_id for fleet in fleets} - {None}:
+            senders["Organization"] = {
+                "StringEquals": {"aws:PrincipalOrgID": organization_id},
+                "ArnLike": {"aws:PrincipalArn": get_member_role_arn(f"{FORWARDER_ROLE_PREFIX}*")},
+            }
         name = get_changes_queue_name(self._shared.defaults)
         statements = [
             {
@@ -107,7 +115,7 @@ class ChangeEventPipeline(Construct):
                 "Principal": "*",
                 "Action": "events:PutEvents",
                 "Resource": get_event_bus_arn(name),
-                "Condition": {"StringEquals": condition},
+                "Condition": condition,
             }
             for sid, condition in senders.items()
         ]

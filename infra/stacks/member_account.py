@@ -36,15 +36,18 @@ _WRITE_JUSTIFICATION: Final = {
 REVERT_ROLE_NAME: Final = "driftwarden-reverter"
 
 
-def add_member_template(app: cdk.App, config: DeploymentConfig) -> None:
+def add_member_template(app: cdk.App, config: DeploymentConfig, *, reverter_only: bool = False) -> cdk.Stack:
     """Add the member template in a separate stage, so that `cdk deploy --all` skips it."""
-    MemberStack(cdk.Stage(app, "member"), MEMBER_STACK, config=config)
+    stage = cdk.Stage(app, "reverter" if reverter_only else "member")
+    return MemberStack(stage, MEMBER_STACK, config=config, reverter_only=reverter_only)
 
 
 class MemberStack(cdk.Stack):
     """IAM roles of a member account. Template parameters identify the trusted hub account."""
 
-    def __init__(self, scope: cdk.Stage, construct_id: str, *, config: DeploymentConfig) -> None:
+    def __init__(
+        self, scope: cdk.Stage, construct_id: str, *, config: DeploymentConfig, reverter_only: bool
+    ) -> None:
         defaults = config.defaults
         super().__init__(
             scope,
@@ -60,9 +63,7 @@ class MemberStack(cdk.Stack):
         self._hub = self._add_parameter(
             "HubAccountId", "The account that Driftwarden is deployed in.", r"^\d{12}$"
         )
-        self._organization = self._add_parameter(
-            "OrganizationId", "The organization that both accounts belong to.", r"^o-[a-z0-9]{10,32}$"
-        )
+        self._organization = self._add_organization_parameter()
         self._external_id = self._add_parameter(
             "ExternalId",
             "external_id in the deployment's configuration.",
@@ -75,8 +76,12 @@ class MemberStack(cdk.Stack):
         }
         self._state_bucket_arn = self._add_state_bucket_parameter()
         self._stacks = [watched for watched in config.stacks if watched.role_arn]
-        grants: list[ReadGrants] = [*self._stacks, *(fleet for fleet in config.fleets if fleet.is_remote)]
         reads = create_default_read_policies(self)
+        if not reverter_only:
+            self._create_reader([table for table in config.tables if table.is_remote], reads)
+        self._create_revert_role(reads)
+
+    def _create_reader(self, grants: Sequence[ReadGrants], reads: Sequence[iam.ManagedPolicy]) -> None:
         reader = self._create_role(
             READER_ROLE_NAME, "reads stacks and their state", ("scan", "gate", "discover")
         )
@@ -86,7 +91,20 @@ class MemberStack(cdk.Stack):
             "ImportFindings", "Whether findings are imported into Security Hub here."
         )
         _apply_condition(imports, grant_security_hub_import(self, reader))
-        self._create_revert_role(reads)
+
+    def _add_organization_parameter(self) -> str:
+        """Return the value of `aws:PrincipalOrgID`. An empty parameter omits that condition key."""
+        organization = self._add_parameter(
+            "OrganizationId",
+            "The hub account's organization. This account need not belong to it. Empty if the hub has none.",
+            r"^(o-[a-z0-9]{10,32})?$",
+        )
+        is_set = cdk.CfnCondition(
+            self,
+            "HasOrganization",
+            expression=cdk.Fn.condition_not(cdk.Fn.condition_equals(organization, "")),
+        )
+        return cdk.Fn.condition_if(is_set.logical_id, organization, cdk.Aws.NO_VALUE).to_string()
 
     def _add_parameter(self, name: str, description: str, pattern: str, *, default: str | None = None) -> str:
         return cdk.CfnParameter(

@@ -17,6 +17,7 @@ MAX_ENVIRONMENT_BYTES: Final = 4096
 MAX_INLINE_POLICY_CHARS: Final = 10_240
 MAX_MANAGED_POLICY_CHARS: Final = 6144
 MAX_POLICIES_PER_ROLE: Final = 10
+MAX_BUS_POLICY_CHARS: Final = 10_240
 MAX_ROLES: Final = 5000
 _PSEUDO_PARAMETER_LENGTHS: Final = {
     "AWS::Partition": 6,
@@ -31,7 +32,8 @@ DEFAULT_TOKEN_LENGTH: Final = 100
 _FEWER_LISTED_HINT: Final = "watch some of the listed stacks with a fleet"
 _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a separate deployment"
 _FEWER_GRANTS_HINT: Final = (
-    f"list fewer extra_read_actions, extra_write_actions, pass_roles or secrets, or {_FEWER_REVERTS_HINT}"
+    "use patterns in secrets, list fewer extra_read_actions, extra_write_actions or pass_roles, "
+    f"or {_FEWER_REVERTS_HINT}"
 )
 _SMALLER_POLICY_HINT: Final = "set resource_types, use patterns in secrets, or list fewer keys"
 _FEWER_ROLES_HINT: Final = (
@@ -66,6 +68,8 @@ def check_quotas(assembly: Path) -> None:
 def _find_violations(path: Path, template: dict[str, Any]) -> Iterator[str]:
     prefix = f"{path.name.removesuffix('.template.json')}: "
     hint = _FEWER_LISTED_HINT if "-scanners-" in prefix else _FEWER_REVERTS_HINT
+    if prefix.endswith("-fleets: "):
+        hint = _FEWER_ROLES_HINT
     for quota, usage, limit in (
         (
             "resources per template (CloudFormation)",
@@ -104,6 +108,9 @@ def _measure_resource(resource: dict[str, Any]) -> Iterator[tuple[str, int, int,
             )
         else:
             yield "characters per managed policy (IAM)", size, MAX_MANAGED_POLICY_CHARS, _SMALLER_POLICY_HINT
+    if resource["Type"] == "AWS::Events::EventBus":
+        size = len(render_with_placeholders(properties.get("Policy")))
+        yield "characters per event bus policy (EventBridge)", size, MAX_BUS_POLICY_CHARS, _FEWER_ROLES_HINT
     if resource["Type"] == "AWS::Lambda::Function":
         variables = properties.get("Environment", {}).get("Variables", {})
         yield (

@@ -104,12 +104,12 @@ def test_cdk_nag_and_cfn_lint_find_nothing(fleets: SynthesizedApp) -> None:
 
 
 def test_creates_no_per_stack_scanners(fleets: SynthesizedApp) -> None:
-    assert set(fleets.templates) == {"Driftwarden", "Driftwarden-fleets"}
+    assert set(fleets.templates) == {"Driftwarden", "Driftwarden-fleets", "Driftwarden-members"}
     assert len(fleets.find_resources("AWS::StepFunctions::StateMachine")) == 2
 
 
 def test_fleets_are_deployed_after_the_exports_that_they_import(fleets: SynthesizedApp) -> None:
-    assert fleets.get_dependencies("Driftwarden-fleets") == ["Driftwarden"]
+    assert sorted(fleets.get_dependencies("Driftwarden-fleets")) == ["Driftwarden", "Driftwarden-members"]
 
 
 def test_scanner_reads_only_through_reader_role(fleets: SynthesizedApp) -> None:

@@ -90,7 +90,9 @@ def test_trust_is_limited_to_deployment_roles_and_session_names(
     hub = ["arn:", {"Ref": "AWS::Partition"}, ":iam::", {"Ref": "HubAccountId"}]
     assert statement["Principal"] == {"AWS": {"Fn::Join": ["", [*hub, ":root"]]}}
     assert conditions["StringEquals"] == {
-        "aws:PrincipalOrgID": {"Ref": "OrganizationId"},
+        "aws:PrincipalOrgID": {
+            "Fn::If": ["HasOrganization", {"Ref": "OrganizationId"}, {"Ref": "AWS::NoValue"}]
+        },
         "sts:ExternalId": {"Ref": "ExternalId"},
     }
     assert conditions["ArnLike"] == {"aws:PrincipalArn": {"Fn::Join": ["", [*hub, ":role/Watch-*"]]}}

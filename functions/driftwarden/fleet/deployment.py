@@ -23,7 +23,7 @@ from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
 MEMBER_STACK: Final = "driftwarden-member"
-_DEPENDENT_SUFFIX: Final = r"-(scanners-\d+|fleets)"
+_DEPENDENT_SUFFIX: Final = r"-(scanners-\d+|fleets|members)"
 
 
 class ScanTarget(BaseModel):
@@ -158,7 +158,9 @@ class Deployment:
 
 def has_own_name(ref: StackRef, deployment: str) -> bool:
     """Return whether the stack's name marks it as part of the deployment, or as the member template."""
-    pattern = f"{re.escape(deployment)}({_DEPENDENT_SUFFIX})?|{MEMBER_STACK}|StackSet-{MEMBER_STACK}-.*"
+    pattern = (
+        f"{re.escape(deployment)}({_DEPENDENT_SUFFIX})?|{MEMBER_STACK}(-events)?|StackSet-{MEMBER_STACK}-.*"
+    )
     return ref.source == SourceKind.CLOUDFORMATION and bool(re.fullmatch(pattern, ref.lineage[-1]))
 
 
