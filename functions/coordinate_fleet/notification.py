@@ -15,6 +15,9 @@ from driftwarden.secrets.redact import Redactor
 _LIST_LIMITS: Final = (100, 20, 5)
 """List lengths, tried in order until the alert fits in an SNS message."""
 _MAX_LINE_LENGTH: Final = 600
+_STACK_SET_ADVICE: Final = (
+    "If a role is missing, check the stack set driftwarden-member-reader. It skips the management account."
+)
 
 
 def build_inventory_notification(
@@ -33,6 +36,7 @@ def _build_with_limit(
         _sanitize_lines(removed, redactor, limit),
         _sanitize_lines(unread, redactor, limit),
     )
+    advice = [_STACK_SET_ADVICE] if unread and changes.inventory.accounts.roles else []
     payload = {
         "schemaVersion": 2,
         "kind": "fleet",
@@ -48,7 +52,7 @@ def _build_with_limit(
     return Alert(
         subject=_format_subject(changes.inventory.fleet, len(removed), len(unread)),
         text="\n".join(
-            (corruption, *_render_text(removed_lines, len(removed), unreadable, len(unread)))
+            (corruption, *_render_text(removed_lines, len(removed), unreadable, len(unread)), *advice)
         ).lstrip(),
         json=dumps(payload).decode(),
         attributes={"kind": "fleet", "fleet": changes.inventory.fleet},
