@@ -60,7 +60,7 @@ def build_app(app: cdk.App) -> DriftwardenStack:
 
 def _disable_four_eyes(config: DeploymentConfig) -> DeploymentConfig:
     """Allow self-approval. The emulator's CloudTrail does not record who started an execution."""
-    if not config.defaults.four_eyes or not any(stack.revert for stack in config.stacks):
+    if not config.defaults.four_eyes or not config.allows_reverts:
         return config
     sys.stderr.write(
         "On the emulator, four_eyes and the approver settings are off: one approval is enough.\n"

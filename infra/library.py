@@ -89,22 +89,34 @@ class DriftScanner(Construct):
 
 
 class ApprovalGate(Construct):
-    """Approval workflow for reverting the scanner's stacks that have `revert=True`.
+    """Approval workflow for reverting the stacks and fleets that have `revert=True`.
+
+    Args:
+        scanner: Provides the listed stacks and the shared resources.
+        fleets: The same fleets as those of `FleetScanner`.
 
     Raises:
-        ConfigurationError: No stack allows reverts.
+        ConfigurationError: No stack or fleet allows reverts.
     """
 
-    def __init__(self, scope: Construct, construct_id: str, *, scanner: DriftScanner) -> None:
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        scanner: DriftScanner,
+        fleets: Sequence[ScheduledFleet] = (),
+    ) -> None:
         super().__init__(scope, construct_id)
-        stacks = [watched for watched in scanner.stacks if watched.revert]
-        if not stacks:
+        defaults = scanner.shared.defaults
+        config = DeploymentConfig(defaults=defaults, stacks=list(scanner.stacks), fleets=list(fleets))
+        if not config.allows_reverts:
             raise ConfigurationError(
-                f"No stack of {scanner.node.path} allows reverts: set revert=True for one, or remove the "
-                "gate."
+                f"No stack of {scanner.node.path} allows reverts: set revert=True for a stack or a fleet, or "
+                "remove the gate."
             )
-        apply_tags_and_boundary(self, scanner.shared.defaults)
-        gate = ApprovalWorkflow(self, "Gate", stacks=stacks, shared=scanner.shared)
+        apply_tags_and_boundary(self, defaults)
+        gate = ApprovalWorkflow(self, "Gate", config=config, shared=scanner.shared)
         self.approvals = gate.topic
         """The SNS topic for approval requests."""
         self.requesters, self.approvers = gate.requesters, gate.approvers

@@ -165,7 +165,7 @@ def prepare_update(clients: Clients, config: DeploymentConfig) -> None:
         return  # This is the first deployment, or the CDK reports the same error.
     if not deployment.main.is_standalone:
         return
-    if not any(stack.revert for stack in config.stacks):
+    if not config.allows_reverts:
         stop_executions(clients, deployment.main.name)
     # The CDK deletes these to create them again, but leaves their termination protection on.
     delete_stacks(clients, [stack.name for stack in deployment.stacks if stack.status in _FAILED_CREATIONS])

@@ -37,13 +37,13 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 def _execute(execution: str, environment: GateEnvironment, guard: BatchGuard) -> dict[str, Any]:
     run, _ = environment.require_run(execution, *EXECUTE_STATES)
-    plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    plan = environment.load_plan(run)
     if plan.plan.scope is None:
         raise GateError(OUTDATED_MESSAGE)
     decision = _verify_approval(run, plan, execution, environment)
     execute = PlanExecutor(
         audit_store=environment.audit_store,
-        stack=environment.get_revertible_stack(run.ref),
+        stack=environment.get_revertible_stack(plan.plan.stack_id),
         execution=execution,
         clock=get_current_time,
         has_requested_values=load_masked_value_check(run.masked_values, run.plan_id, environment.clients),

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
 from driftwarden.remediation.approval.executor import check_approved, list_stale_paths
@@ -52,9 +52,14 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     request: RevertRequest | FindingsRequest
     if "findings" in execution_input:
         request = parse_input(FindingsRequest, execution_input, "a request for findings")
+        stack_id = environment.find_stack_by_findings(request.findings)
     else:
         request = parse_input(RevertRequest, execution_input, "a revert request")
-    stack = environment.get_revertible_stack(environment.resolve_request(request))
+        stack_id = environment.find_stack_by_name(
+            request.stack, request.region, request.source, request.account
+        )
+    stack = environment.get_revertible_stack(stack_id)
+    stack.check_writer_exists()
     stack.check_writable()
     scan = stack.scan()
     if isinstance(request, FindingsRequest):
@@ -67,6 +72,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     key = environment.audit_store.put_plan(plan)
     response = {
         "planId": plan.plan_id,
+        "account": stack_id.account,
         "stack": stack.ref.name,
         "region": stack.ref.region,
         "source": stack.ref.source.value,
@@ -79,7 +85,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     }
     logger.info("Plan created", extra={"result": response})
     if not content.list_items():
-        nested = [] if scope.paths else _list_drifted_nested_stacks(environment, stack.ref)
+        nested = [] if scope.paths else _list_drifted_nested_stacks(environment, stack_id)
         explanation = _explain_empty_plan(content, unlimited, stack, nested)
         return {**response, **explanation, "number": 0, "name": "", "review": {}}
     # The review is checked against the stored plan, which an earlier request may have written.
@@ -92,12 +98,12 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     }
 
 
-def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackRef) -> list[str]:
+def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> list[str]:
     """Return the names of the stacks nested in `root` that have drift or could not be compared."""
     drifted = []
-    for ref in list_descendants(environment.get_revertible_stack(root).open_store(), root):
+    for ref in list_descendants(environment.get_revertible_stack(root).open_store(), root.ref):
         try:
-            plan = environment.get_revertible_stack(ref).create_plan()
+            plan = environment.get_revertible_stack(StackId.from_ref(ref, root.account)).create_plan()
             if plan.resources or plan.removals or plan.refused:
                 drifted.append(ref.name)
         except DriftwardenError as error:
@@ -115,7 +121,7 @@ def _explain_empty_plan(
         blockers = blockers or ["the selected findings have no value that can be written"]
     elif unlimited.removals and not (content.scope and content.scope.removals):
         blockers.append(_REMOVALS_ADVICE)
-    advice = f". {render_nested_advice(nested, content.region)}" if nested else ""
+    advice = f". {render_nested_advice(nested, content.stack_id)}" if nested else ""
     if blockers:
         reasons = [shorten(text, _MAX_REASON_LENGTH) for text in blockers[:_MAX_LISTED]]
         more = len(blockers) - len(reasons)
@@ -125,7 +131,7 @@ def _explain_empty_plan(
         return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
     if stack.is_empty():
         explanation = (
-            f"Stack {content.stack} in {content.region} records no resource, so nothing was compared. "
+            f"Stack {content.stack_id.description} records no resource, so nothing was compared. "
             "Check the stack's entry in the configuration; deploy the stack if it is new."
         )
         return {"outcome": "nothingRecorded", "why": explanation}
@@ -135,9 +141,9 @@ def _explain_empty_plan(
 def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, _state = environment.require_run(execution, VERIFY_STATE)
     decision = environment.load_verified_decision(run)
-    stack = environment.get_revertible_stack(run.ref)
+    approved = environment.load_plan(run).plan
+    stack = environment.get_revertible_stack(approved.stack_id)
     rescan = stack.scan()
-    approved = environment.audit_store.get_plan(run.ref, run.plan_id).plan
     scope = approved.scope or PlanScope()
     current = limit_plan(stack.create_plan(limit_scan(rescan, scope)), scope)
     verified = verify_resources(decision, current, check_approved(approved, rescan))
@@ -146,6 +152,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,
         number=run.number,
+        account=approved.account,
         stack=run.stack,
         region=run.region,
         source=run.source,
@@ -155,7 +162,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
         ],
         still_drifted=list_remaining_drift(rescan.report.findings),
         not_compared=[resource.logical_id for resource in rescan.report.resources if resource.cause],
-        nested_stacks=_list_drifted_nested_stacks(environment, run.ref),
+        nested_stacks=_list_drifted_nested_stacks(environment, approved.stack_id),
     )
     environment.audit_store.put_verification(verification)
     return {

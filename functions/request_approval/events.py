@@ -47,6 +47,7 @@ def build_approval_request(
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,
         number=run.number,
+        account=run.account,
         stack=run.stack,
         region=run.region,
         source=run.source,
@@ -65,6 +66,7 @@ class PartialRunInput(GateEvent):
 
     model_config = ConfigDict(extra="ignore")
 
+    account: str = ""
     stack: str
     region: str
     source: SourceKind = SourceKind.CDKD
@@ -108,6 +110,7 @@ class OutcomeEvent:
         return RunOutcome(
             schema_version=SCHEMA_VERSION,
             ending=status,
+            account=run.account,
             stack=run.stack,
             region=run.region,
             source=run.source,

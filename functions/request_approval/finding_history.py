@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.documents import RunOutcome, VerificationStatus
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.history.lifecycle import mark_reverted
 from driftwarden.reports.history.store import load_history, update_history
-from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import logger
 from runtime.gate import GateEnvironment
 
@@ -28,10 +26,7 @@ def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) 
     try:
         plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
         paths = {(name, item.path) for name, item in plan.list_items() if name in verified_ids}
-        bucket = ReportBucket(
-            environment.clients, environment.reports_bucket, owner=environment.reports_bucket_owner
-        )
-        stack = StackId.from_ref(outcome.ref, plan.account)
+        bucket, stack = environment.bucket, plan.stack_id
         stored = load_history(bucket, stack)
         if stored.history.open_findings:
             update_history(

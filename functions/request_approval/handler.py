@@ -11,7 +11,6 @@ from driftwarden.core.errors import (
     ServiceUnavailableError,
     UnverifiedInvocationError,
 )
-from driftwarden.core.model import StackId
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_text
 from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, RunStatus
@@ -75,7 +74,7 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 def _request_approval(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, state = environment.require_run(execution, APPROVAL_STATE)
     request = parse_input(ApprovalRequestEvent, event, "an approval request")
-    plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    plan = environment.load_plan(run)
     if plan.plan.scope is None:
         raise GateError(OUTDATED_MESSAGE)
     approval = build_approval_request(
@@ -117,7 +116,7 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
     approval = build_approval_request(
         run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds
     )
-    plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    plan = environment.load_plan(run)
     links, editors = environment.build_approval_links(plan), environment.audit_store.get_editors(plan.plan)
     _publish_request(
         environment, build_approval_notification(approval, plan, links, editors, is_reminder=True), plan.plan
@@ -129,7 +128,9 @@ def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironm
     run, state = environment.require_run(execution, _LOCK_WAIT_STATE)
     locked = state.input.get("locked")
     reason = format_execution_error(locked if isinstance(locked, dict) else None) or ""
-    _publish(environment, build_waiting_notification(run.ref, run.plan_id, run.number, execution, reason))
+    _publish(
+        environment, build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
+    )
     return {"notified": True}
 
 
@@ -239,10 +240,9 @@ def _publish(environment: GateEnvironment, notification: Alert) -> None:
 
 def _publish_request(environment: GateEnvironment, notification: Alert, plan: PlanContent) -> None:
     _publish(environment, notification)
-    if topic := environment.get_chat_topic(plan.ref):
-        message = build_request_message(notification, StackId.from_ref(plan.ref, plan.account))
-        try:
-            publish_text(environment.clients, topic, message)
-        except PublishError:
-            # A retry would notify the approvers twice.
-            logger.exception("Failed to send the request to chat")
+    try:
+        if topic := environment.get_chat_topic(plan.stack_id):
+            publish_text(environment.clients, topic, build_request_message(notification, plan.stack_id))
+    except (GateError, PublishError):
+        # A retry would notify the approvers twice.
+        logger.exception("Failed to send the request to chat")

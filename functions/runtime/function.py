@@ -101,6 +101,7 @@ class ScannerEnvironment(FunctionEnvironment):
     deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
     scan_target: str = Field(alias="SCAN_TARGET", default="")
     has_gate: bool = Field(alias="HAS_GATE", default=False)
+    own_reader_arn: str | None = Field(alias="OWN_READER_ARN", default=None)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
     reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
     source: SourceKind | None = Field(alias="SOURCE", default=None)

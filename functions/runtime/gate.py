@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 from typing import Annotated, Any, TypeAlias, TypeVar
@@ -12,11 +11,13 @@ from typing import Annotated, Any, TypeAlias, TypeVar
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, StrictBool, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.aws.clients import Clients, get_default_clients
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
-from driftwarden.core.finding_ids import FINDING_ID_PATTERN, find_stack
-from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.errors import (
+    PlanMismatch,
+    PublishError,
+    UnverifiedInvocationError,
+    UsageError,
+)
+from driftwarden.core.finding_ids import FINDING_ID_PATTERN
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.notifications.sinks.sns import publish_notification
@@ -34,21 +35,14 @@ from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_rejected_invocation_notification,
 )
-from driftwarden.remediation.approval.permission_check import RevertGrants
-from driftwarden.remediation.approval.stack_settings import RevertibleStack, StackRevertSettings
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.snapshots.reader import SnapshotReader
-from driftwarden.state.keys import DEFAULT_PREFIX
 from runtime.function import (
-    FunctionEnvironment,
     emit_deployment_metric,
     format_validation_error,
     logger,
     redactor,
     run_with_redaction,
 )
-from runtime.nested_stacks import list_descendants
-from runtime.settings_layer import read_settings_layer
+from runtime.revert_settings import RevertEnvironment
 
 E = TypeVar("E", bound=BaseModel)
 
@@ -90,11 +84,15 @@ class FindingsRequest(_Request):
 
 
 class RevertRequest(_Request):
-    """Input of the `revert` state machine for a whole stack. `source` is needed if the name is ambiguous."""
+    """Input of the `revert` state machine for a whole stack.
+
+    `account` and `source` are needed if the name is ambiguous.
+    """
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=r"^[a-z]{2,4}(-[a-z]+)+-\d{1,2}$")
     source: SourceKind | None = None
+    account: str = Field(default="", pattern=r"^(\d{12})?$")
     removals: StrictBool = False
 
 
@@ -130,31 +128,19 @@ class RunInput(RevertRequest):
         return StackRef(self.stack, self.region, self.source)
 
     @property
+    def stack_id(self) -> StackId:
+        """The stack with its account, which is empty if version 0.2.0 started the run."""
+        return StackId.from_ref(self.ref, self.account)
+
+    @property
     def name(self) -> str:
         """The required name of the `run` execution: `{planId}-{number}`."""
         return build_run_name(self.plan_id, self.number)
 
 
-class _StackOverrides(GateEvent):
-    """Settings of one stack that differ from the function's."""
+class GateEnvironment(RevertEnvironment):
+    """Environment variables of a gate function, and the services built from them."""
 
-    state_bucket: str | None = None
-    state_prefix: str | None = None
-    role_arn: str | None = None
-    undeclared: UndeclaredMode | None = None
-    grants: RevertGrants = RevertGrants()
-    chat: bool = False
-
-
-class GateEnvironment(FunctionEnvironment):
-    """Environment variables of a gate function, and the services built from them.
-
-    `watched` maps `{region}/{qualified name}` to the setting overrides of each stack that allows reverts.
-    """
-
-    reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
-    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
-    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
     approvals_topic_arn: str = Field(alias="APPROVALS_TOPIC_ARN", min_length=1)
     revert_arn: str = Field(alias="REVERT_ARN", min_length=1)
     run_arn: str = Field(alias="RUN_ARN", min_length=1)
@@ -165,21 +151,7 @@ class GateEnvironment(FunctionEnvironment):
     approver_groups: Json[dict[str, list[str]]] = Field(alias="APPROVER_GROUPS", default={})
     personal_identities: Json[list[str]] = Field(alias="PERSONAL_IDENTITIES", default=[])
     approval_seconds: int = Field(alias="APPROVAL_SECONDS", ge=1, default=86_400)
-    state_bucket: str | None = Field(alias="STATE_BUCKET", default=None)
-    state_prefix: str = Field(alias="STATE_PREFIX", default=DEFAULT_PREFIX)
-    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
-    undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
-    writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
     key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
-    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
-    watched: Json[dict[str, _StackOverrides]] = Field(
-        alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
-    )
-
-    @cached_property
-    def clients(self) -> Clients:
-        """Clients with the function's own role."""
-        return get_default_clients()
 
     @cached_property
     def audit_store(self) -> AuditStore:
@@ -228,7 +200,7 @@ class GateEnvironment(FunctionEnvironment):
         state = self.verifier.require_state(execution, *states)
         run = parse_input(RunInput, state.input, "a run of a plan")
         initial_input = parse_input(RunInput, info.input, "a run of a plan")
-        if run.name != info.name or (run.name, run.ref) != (initial_input.name, initial_input.ref):
+        if run.name != info.name or (run.name, run.stack_id) != (initial_input.name, initial_input.stack_id):
             raise UnverifiedInvocationError(
                 f"The execution is named {info.name}, but its plan requires {run.name}. No action was taken. "
                 "To request a revert, start the revert state machine with findings and reason."
@@ -259,77 +231,12 @@ class GateEnvironment(FunctionEnvironment):
             )
         return decision
 
-    def resolve_request(self, request: RevertRequest | FindingsRequest) -> StackRef:
-        """Return the requested stack. Raises UsageError if it is ambiguous or the ids match none."""
-        if isinstance(request, FindingsRequest):
-            return self._find_stack(request.findings)
-        refs = [
-            StackRef(request.stack, request.region, kind)
-            for kind in SourceKind
-            if request.source in (None, kind)
-        ]
-        allowed = [ref for ref in refs if self._find_overrides(ref)]
-        if len(allowed) > 1:
-            raise UsageError(
-                f"Both cdkd and CloudFormation have a stack {request.stack} in {request.region}. "
-                "Set `source` (--source in the CLI) to cdkd or cloudformation."
-            )
-        return (allowed or refs)[0]
-
-    def _find_stack(self, ids: list[str]) -> StackRef:
-        def identify(key: str, role: str | None) -> StackId:
-            region, _, name = key.partition("/")
-            account = role.split(":")[4] if role else self.clients.account_id
-            return StackId.from_ref(StackRef.from_qualified_name(name, region), account)
-
-        def list_nested(parent: StackId) -> list[StackId]:
-            refs = list_descendants(self.get_revertible_stack(parent.ref).open_store(), parent.ref)
-            return [StackId.from_ref(ref, parent.account) for ref in refs]
-
-        if stack := find_stack(ids, (identify(k, v.role_arn) for k, v in self.watched.items()), list_nested):
-            return stack.ref
-        raise UsageError(
-            f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id and the "
-            "deployment, or set revert = true for the stack in infra/watched-stacks.toml."
-        )
-
-    def get_chat_topic(self, ref: StackRef) -> str | None:
-        """Return the ARN of the chat topic if the stack's messages go there."""
-        overrides = self._find_overrides(ref)
-        return self.chat_topic_arn if overrides and overrides.chat else None
-
-    def _find_overrides(self, ref: StackRef) -> _StackOverrides | None:
-        if "/" in ref.name or StackRef.from_qualified_name(ref.qualified_name, ref.region) != ref:
-            return None
-        keys = (f"{ref.region}/{replace(ref, name=name).qualified_name}" for name in ref.lineage)
-        return next((self.watched[key] for key in keys if key in self.watched), None)
-
-    def get_revertible_stack(self, ref: StackRef) -> RevertibleStack:
-        """Return the stack with its own settings, or those of its nearest listed ancestor.
-
-        Raises:
-            GateError: Reverts are not enabled for the stack.
-        """
-        overrides = self._find_overrides(ref)
-        if overrides is None:
-            raise GateError(
-                f"Stack {ref.name} in {ref.region} does not allow reverts here. Set revert = true for it in "
-                "infra/watched-stacks.toml and run `make deploy`, or correct the name and the region."
-            )
-        settings = StackRevertSettings(
-            state_bucket=overrides.state_bucket or self.state_bucket,
-            state_prefix=overrides.state_prefix or self.state_prefix,
-            control_bucket=self.control_bucket,
-            role_arn=overrides.role_arn,
-            undeclared=overrides.undeclared or self.undeclared,
-            writer_arn=self.writer_arn,
-            grants=overrides.grants,
-        )
-        bucket = ReportBucket(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
-        snapshots = SnapshotReader(bucket=bucket, warn=logger.warning, key_clients=self.clients)
-        return RevertibleStack(
-            compare_snapshot=snapshots.compare, ref=ref, settings=settings, redactor=redactor
-        )
+    def load_plan(self, run: RunInput) -> PlanDocument:
+        """Load a run's plan. Raises like `AuditStore.get_plan`, also if it is for another account."""
+        plan = self.audit_store.get_plan(run.ref, run.plan_id)
+        if run.account and run.account != plan.plan.account:
+            raise PlanMismatch(f"Plan {run.plan_id} is for account {plan.plan.account}, not {run.account}.")
+        return plan
 
 
 StepHandler: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]

@@ -41,6 +41,7 @@ class IntegrationSettings(BaseModel):
     security_hub: bool = False
     event_bus: str | None = None
     chat_topic_arn: str | None = None
+    has_gate: bool = False
 
 
 class ScanEvent(BaseModel):

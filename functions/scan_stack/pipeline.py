@@ -42,6 +42,17 @@ class CompletedScan:
     is_destroyed: bool = False
     unconfirmed_reverts: tuple[UnconfirmedRevert, ...] = ()
 
+    def allows_fleet_revert(self, event: ScanEvent, environment: ScannerEnvironment) -> bool:
+        """Return whether to offer the gate's revert in a fleet that allows it. The gate checks this again."""
+        # Imported lazily: the scanners of listed stacks do not need it.
+        from driftwarden.fleet.reverts import is_protected, is_role_missing
+
+        if self.attributor is None or is_protected(event.ref, environment.deployment):
+            return False
+        # Only a scan with findings spends a request on a member account's role.
+        is_member = event.role_arn != environment.own_reader_arn
+        return not (is_member and self.report.findings and is_role_missing(self.attributor.clients))
+
 
 def run_scan(
     event: ScanEvent,

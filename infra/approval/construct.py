@@ -23,9 +23,10 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
+from infra.approval.fleet_access import FleetAccess
 from infra.approval.stack_settings import configure_chat, configure_stacks
 from infra.approval.writer_role import RevertRole
-from infra.config.models import WatchedStack
+from infra.config.models import DeploymentConfig
 from infra.iam import approval as approval_iam
 from infra.iam.approval import GateArns
 from infra.iam.assets import grant_stack_asset_reads
@@ -46,18 +47,19 @@ from infra.shared.topics import NotificationTopic
 
 
 class ApprovalWorkflow(Construct):
-    """All resources needed to request, approve and execute reverts of the given stacks."""
+    """All resources needed to request, approve and execute the reverts that a configuration allows."""
 
     def __init__(
         self,
         scope: Construct,
         construct_id: str,
         *,
-        stacks: Sequence[WatchedStack],
+        config: DeploymentConfig,
         shared: FunctionResources,
     ) -> None:
         super().__init__(scope, construct_id)
-        self._stacks = stacks
+        self._config = config
+        self._stacks = [watched for watched in config.stacks if watched.revert]
         self._shared = shared
         defaults = shared.defaults
         subscribers = defaults.approval_subscriptions or defaults.alert_subscriptions
@@ -83,48 +85,22 @@ class ApprovalWorkflow(Construct):
             "publishes approval requests and outcomes",
             approval_iam.build_requester_statements(self._arns),
         )
-        read_statements = list(approval_iam.build_stack_read_statements(stacks))
         self.planner = self._create_function(
             "Planner",
             "plan_revert",
             "plans reverts and verifies their results (read-only)",
-            [*read_statements, *approval_iam.build_planner_statements(self._arns)],
+            approval_iam.build_planner_statements(self._arns),
             {"SNAPSHOT_KEY_ARN": self._arns.key},
         )
         self.executor = self._create_function(
             "Executor",
             "execute_revert",
             "executes approved reverts",
-            [*self._build_executor_reads(), *approval_iam.build_executor_statements(self._arns)],
+            approval_iam.build_executor_statements(self._arns),
             self._build_approver_environment(),
         )
-        grant_stack_asset_reads(self.planner.role, stacks)
-        grant_stack_asset_reads(self.executor.role, stacks)
-        for policy in create_shared_read_policies(self, stacks):
-            policy.attach_to_role(self.planner.role)
-            policy.attach_to_role(self.executor.role)
-        configure_stacks(self, self.planner, stacks, shared, can_write=False)
-        configure_stacks(self, self.executor, stacks, shared, can_write=True)
-        configure_chat(self, self.requester, stacks, defaults)
-        protected = ProtectedResources(
-            name=cdk.Stack.of(self).stack_name,
-            reports=self._arns.reports,
-            control=shared.control.bucket_arn,
-            key=self._arns.key,
-        )
-        for statement in (
-            *approval_iam.build_lock_statements(stacks),
-            *deny_own_resources(protected),
-        ):
-            self.executor.role.add_to_policy(statement)
-        local_stacks = [watched for watched in stacks if not watched.role_arn]
-        self.revert_role_arn: str | None = None
-        if local_stacks:
-            denied = (*deny_own_resources(protected), approval_iam.deny_state_changes(local_stacks, defaults))
-            writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
-            self.revert_role_arn = writer.role.role_arn
-            # The planner cannot assume the role. It only checks plans against the role's grants.
-            self.planner.function.add_environment("WRITER_ROLE_ARN", self.revert_role_arn)
+        self.revert_role_arn = self._grant_stack_access()
+        configure_chat(self, self.requester, config)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
         self.requesters = self._create_user_policy(
@@ -144,6 +120,51 @@ class ApprovalWorkflow(Construct):
         )
         create_delivery_alarm(approvals, self.topic, "an approval request or outcome", shared.alarms)
         self._suppress_nag_findings()
+        self._add_outputs()
+
+    def _grant_stack_access(self) -> str | None:
+        """Let the planner and the executor reach the stacks. Return the listed local stacks' revert role."""
+        stacks, shared = self._stacks, self._shared
+        reads = create_shared_read_policies(self, stacks)
+        for handler in (self.planner, self.executor):
+            for statement in approval_iam.build_stack_read_statements(stacks):
+                handler.role.add_to_policy(statement)
+            grant_stack_asset_reads(handler.role, stacks)
+            for policy in reads:
+                policy.attach_to_role(handler.role)
+            configure_stacks(self, handler, self._config, shared, can_write=handler is self.executor)
+        protected = ProtectedResources(
+            name=cdk.Stack.of(self).stack_name,
+            reports=self._arns.reports,
+            control=shared.control.bucket_arn,
+            key=self._arns.key,
+        )
+        for statement in (*approval_iam.build_lock_statements(stacks), *deny_own_resources(protected)):
+            self.executor.role.add_to_policy(statement)
+        local_tables = [table for table in self._config.tables if not table.is_remote]
+        state_deny = approval_iam.deny_state_changes(local_tables, shared.defaults)
+        if fleets := [fleet for fleet in self._config.fleets if fleet.revert]:
+            self.planner.role.add_to_policy(approval_iam.allow_report_listing(self._arns))
+            denied = (*deny_own_resources(protected), state_deny)
+            FleetAccess(
+                self, "Fleets", fleets=fleets, planner=self.planner, executor=self.executor, denied=denied
+            )
+        if not (local_stacks := [watched for watched in stacks if not watched.role_arn]):
+            return None
+        denied = (*deny_own_resources(protected), state_deny)
+        writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
+        # The planner cannot assume the role. It only checks plans against the role's grants.
+        self.planner.function.add_environment("WRITER_ROLE_ARN", writer.role.role_arn)
+        return writer.role.role_arn
+
+    def _add_outputs(self) -> None:
+        for key, value in {
+            "RevertStateMachineArn": self.revert.state_machine_arn,
+            "RunStateMachineArn": self.run.state_machine_arn,
+            "DecideStateMachineArn": self.decide.state_machine_arn,
+            "ApprovalsTopicArn": self.topic.topic_arn,
+        }.items():
+            cdk.CfnOutput(self, key, key=key, value=value)
 
     def _build_arns(self) -> GateArns:
         """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""
@@ -207,11 +228,6 @@ class ApprovalWorkflow(Construct):
             "APPROVER_GROUPS": json.dumps(defaults.approver_groups),
             "PERSONAL_IDENTITIES": json.dumps(defaults.personal_identities),
         }
-
-    def _build_executor_reads(self) -> Iterable[iam.PolicyStatement]:
-        """Return read statements for this account. Elsewhere the executor reads with the revert role."""
-        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
-        return approval_iam.build_stack_read_statements(local_stacks)
 
     def _create_state_machines(self) -> tuple[sfn.StateMachine, ...]:
         functions = WorkflowTargets(
@@ -321,7 +337,7 @@ class ApprovalWorkflow(Construct):
         }
         roles = {kind: function.role.role_arn for kind, function in owners.items()}
         for statement in approval_iam.build_audit_bucket_statements(
-            self._arns, roles, reader=self.recorder.role.role_arn
+            self._arns, roles, reader=roles["decisions"]
         ):
             self._shared.reports.add_to_resource_policy(statement)
 
@@ -347,9 +363,14 @@ class ApprovalWorkflow(Construct):
             )
         for function in (self.requester, self.recorder, self.executor):
             suppress_wildcard_arns(function.role, execution_reason, arns.decide_executions)
-        suppress_all_resources(self.planner.role, READ_JUSTIFICATIONS | XRAY_JUSTIFICATION)
         suppress_all_resources(
-            self.requester.role, approval_iam.CALLER_LOOKUP_JUSTIFICATION | XRAY_JUSTIFICATION
+            self.planner.role, READ_JUSTIFICATIONS | approval_iam.PARENTS_JUSTIFICATION | XRAY_JUSTIFICATION
+        )
+        suppress_all_resources(
+            self.requester.role,
+            approval_iam.CALLER_LOOKUP_JUSTIFICATION
+            | approval_iam.PARENTS_JUSTIFICATION
+            | XRAY_JUSTIFICATION,
         )
         suppress_all_resources(
             self.recorder.role,
@@ -359,7 +380,10 @@ class ApprovalWorkflow(Construct):
         )
         suppress_all_resources(
             self.executor.role,
-            approval_iam.CALLER_LOOKUP_JUSTIFICATION | READ_JUSTIFICATIONS | XRAY_JUSTIFICATION,
+            approval_iam.CALLER_LOOKUP_JUSTIFICATION
+            | READ_JUSTIFICATIONS
+            | approval_iam.PARENTS_JUSTIFICATION
+            | XRAY_JUSTIFICATION,
         )
         local_stacks = [watched for watched in self._stacks if not watched.role_arn]
         suppress_wildcard_arns(

@@ -56,7 +56,7 @@ class WorkflowTargets:
 def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that plans a revert and starts its run, or cancels a request."""
     return {
-        "Comment": "Start with {findings: [id], reason}, {stack, region, removals, reason} or "
+        "Comment": "Start with {findings: [id], reason}, {account, stack, region, removals, reason} or "
         "{cancel: planId, reason}. Nothing changes until the plan is approved.",
         "StartAt": "IsCancellation",
         "States": {
@@ -160,6 +160,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
     counts = ("resources", "removals", "refused")
     result_keys = (
         "outcome",
+        "account",
         "stack",
         "region",
         "source",
@@ -206,6 +207,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                 "Input": {
                     "planId.$": "$.plan.planId",
                     "number.$": "$.plan.number",
+                    "account.$": "$.plan.account",
                     "stack.$": "$.plan.stack",
                     "region.$": "$.plan.region",
                     "source.$": "$.plan.source",

@@ -1,9 +1,9 @@
-"""Passes the settings of the revertible stacks to the planner and the executor."""
+"""Passes the settings of the revertible stacks and fleets to the planner and the executor."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable
 from dataclasses import asdict
 
 import aws_cdk as cdk
@@ -13,7 +13,7 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.core.model import SourceKind
 from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
-from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
 from infra.iam.revert import describe_grants
 from infra.iam.scanner import ALERT_ACTIONS, get_chat_topic_arn, get_state_bucket_name
@@ -24,72 +24,83 @@ from infra.shared.function import HandlerFunction
 def configure_stacks(
     scope: Construct,
     handler: HandlerFunction,
-    stacks: Sequence[WatchedStack],
+    config: DeploymentConfig,
     shared: FunctionResources,
     *,
     can_write: bool,
 ) -> None:
-    """Give a function the settings of the stacks, and access to the control bucket if they need it.
+    """Give a function the settings of the stacks and fleets, and access to the control bucket if needed.
 
     Args:
         scope: Parent of the layer that holds the settings if they do not fit the environment.
         handler: The planner or the executor.
-        stacks: The stacks that allow reverts.
-        shared: The deployment's shared resources and defaults.
-        can_write: Whether the function locks stacks and assumes the revert role of other accounts.
+        config: The deployment's stacks and fleets.
+        shared: The deployment's shared resources.
+        can_write: Whether the function locks stacks.
     """
-    function, defaults = handler.function, shared.defaults
-    _add_settings(
-        scope, handler, [(watched, _build_overrides(watched, defaults, can_write)) for watched in stacks]
-    )
+    function, defaults = handler.function, config.defaults
+    _add_settings(scope, handler, config, lambda table: _build_settings(table, defaults))
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
-    if any(watched.source == SourceKind.CLOUDFORMATION for watched in stacks):
+    if any(table.revert and SourceKind.CLOUDFORMATION in table.kinds for table in config.tables):
         function.add_environment("CONTROL_BUCKET", shared.control.bucket_name)
         grant_control_read(handler.role, shared.control.bucket_arn, ANY_STACK)
         if can_write:
             grant_control_writes(handler.role, shared.control.bucket_arn)
 
 
-def configure_chat(
-    scope: Construct, handler: HandlerFunction, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
-) -> None:
+def configure_chat(scope: Construct, handler: HandlerFunction, config: DeploymentConfig) -> None:
     """Let the function that notifies approvers send the requests of stacks with `chat` to the chat topic."""
-    if any(watched.chat for watched in stacks):
-        topic = get_chat_topic_arn(defaults)
+    if any(table.revert and table.chat for table in config.tables):
+        topic = get_chat_topic_arn(config.defaults)
         handler.function.add_environment("CHAT_TOPIC_ARN", topic)
         handler.role.add_to_policy(iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[topic]))
-        _add_settings(scope, handler, [(watched, {"chat": watched.chat}) for watched in stacks])
+        _add_settings(scope, handler, config, lambda table: {"chat": table.chat})
 
 
 def _add_settings(
-    scope: Construct, handler: HandlerFunction, overrides: Sequence[tuple[WatchedStack, Mapping[str, object]]]
+    scope: Construct,
+    handler: HandlerFunction,
+    config: DeploymentConfig,
+    build: Callable[[WatchedStack | ScheduledFleet], dict[str, object]],
 ) -> None:
-    settings = {f"{watched.region}/{watched.ref.qualified_name}": values for watched, values in overrides}
+    """Pass the tables in the form of `RevertEnvironment.tables`.
+
+    If a fleet allows reverts, the tables that do not are passed too, because they can take precedence.
+    """
+    fleets = config.fleets_by_precedence if any(fleet.revert for fleet in config.fleets) else []
+    settings = {
+        "/".join(filter(None, watched.identity)): build(watched) if watched.revert else {"revert": False}
+        for watched in config.stacks
+        if watched.revert or fleets
+    }
+    for fleet in fleets:
+        own = {"fleet": fleet.discovery_settings, "revert": fleet.revert}
+        settings[fleet.name] = build(fleet) | own
     text = json.dumps(settings, separators=(",", ":"))
     if len(text) > MAX_ENV_SETTINGS_CHARS:
         handler.function.add_layers(create_settings_layer(scope, f"SettingsOf{handler.node.id}", text))
     else:
         handler.function.add_environment("REVERTIBLE_STACKS", text)
+    if any(fleet.organization_id for fleet in fleets):
+        handler.role.add_to_policy(
+            iam.PolicyStatement(sid="ListParents", actions=["organizations:ListParents"], resources=["*"])
+        )
 
 
-def _build_overrides(
-    watched: WatchedStack, defaults: DeploymentDefaults, can_write: bool
-) -> dict[str, object]:
-    settings = {
-        "stateBucket": get_state_bucket_name(watched) if watched.role_arn else watched.state_bucket,
-        "statePrefix": watched.state_prefix,
-        "roleArn": watched.revert_role_arn if can_write else watched.role_arn,
-        "undeclared": watched.undeclared,
-        "grants": {
-            to_camel(name): items for name, items in asdict(describe_grants(watched)).items() if items
-        },
+def _build_settings(table: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults) -> dict[str, object]:
+    settings: dict[str, object] = {
+        "stateBucket": table.state_bucket,
+        "statePrefix": table.state_prefix,
+        "undeclared": table.undeclared,
+        "grants": {to_camel(name): items for name, items in asdict(describe_grants(table)).items() if items},
     }
     # The environment has these values, and its size is limited.
-    in_environment = {
-        "stateBucket": defaults.state_bucket,
-        "statePrefix": defaults.state_prefix,
-        "undeclared": defaults.undeclared,
-    }
+    in_environment = {"statePrefix": defaults.state_prefix, "undeclared": defaults.undeclared}
+    if isinstance(table, WatchedStack) and table.role_arn:
+        roles = {"roleArn": table.role_arn, "revertRoleArn": table.revert_role_arn}
+        settings |= {"stateBucket": get_state_bucket_name(table), **roles}
+    elif isinstance(table, WatchedStack) and defaults.state_bucket:
+        in_environment["stateBucket"] = defaults.state_bucket
     return {key: value for key, value in settings.items() if value and value != in_environment.get(key)}

@@ -49,15 +49,7 @@ class DeploymentConfig(BaseModel):
         return self
 
     @model_validator(mode="after")
-    def _validate_unique_revert_targets(self) -> DeploymentConfig:
-        """Reject ambiguous targets: a revert request names a stack and region, but no account."""
-        revertible = Counter(stack.identity[1:] for stack in self.stacks if stack.revert)
-        for (region, name), count in revertible.items():
-            if count > 1:
-                raise ValueError(
-                    f"revert: stack {name} in {region} allows it in several accounts; "
-                    "use a separate deployment for one of them"
-                )
+    def _validate_revert_targets(self) -> DeploymentConfig:
         for stack in self.stacks:
             if stack.revert and has_own_name(stack.ref, self.defaults.deployment):
                 raise ValueError(
@@ -113,6 +105,11 @@ class DeploymentConfig(BaseModel):
     def has_member_accounts(self) -> bool:
         """Whether any stack or fleet is in another account."""
         return any(table.is_remote for table in self.tables)
+
+    @property
+    def allows_reverts(self) -> bool:
+        """Whether the deployment has an approval gate."""
+        return any(table.revert for table in self.tables)
 
     @property
     def uses_chat(self) -> bool:

@@ -11,7 +11,7 @@ from pydantic import Field, ValidationInfo, field_validator
 
 from driftwarden.core.settings import RoleArn, Source
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment import has_own_name
+from driftwarden.fleet.reverts import is_protected
 from driftwarden.fleet.sources import FleetDefinition
 from infra.config.common import CommonSettings
 from infra.config.defaults import DeploymentDefaults
@@ -42,6 +42,11 @@ class StackTable(CommonSettings):
     @property
     def is_remote(self) -> bool:
         return bool(self.reader_role_arns)
+
+    @property
+    def passes_any_role(self) -> bool:
+        """Whether reverts have `iam:PassRole` without a list of roles."""
+        return "iam:PassRole" in self.extra_write_actions and not self.pass_roles
 
     def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
         """Return the table with its effective values.
@@ -112,8 +117,8 @@ class WatchedStack(StackTable):
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         ref = self.inherit(defaults, ["source"]).ref
-        own = {"revert"} if has_own_name(ref, defaults.deployment) else set()
-        return super()._list_inapplicable_defaults(defaults) | own
+        protected = {"revert"} if is_protected(ref, defaults.deployment) else set()
+        return super()._list_inapplicable_defaults(defaults) | protected
 
     def _validate(self) -> None:
         if self.resource_types is not None and self.state_file is not None:
@@ -151,9 +156,9 @@ class WatchedStack(StackTable):
 
     @property
     def passes_any_role(self) -> bool:
-        """Whether reverts have `iam:PassRole` without a list of roles."""
-        known = self.pass_roles or (self.state_file and read_state_file(Path(self.state_file)).roles)
-        return "iam:PassRole" in self.extra_write_actions and not known
+        return super().passes_any_role and not (
+            self.state_file and read_state_file(Path(self.state_file)).roles
+        )
 
 
 class ScheduledFleet(StackTable, FleetDefinition):
@@ -176,7 +181,12 @@ class ScheduledFleet(StackTable, FleetDefinition):
         return fleet
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
-        return super()._list_inapplicable_defaults(defaults) | ({"chat"} if self.digest else set())
+        names = super()._list_inapplicable_defaults(defaults) | ({"chat"} if self.digest else set())
+        return names if self._has_revert_accounts else names | {"revert"}
+
+    @property
+    def _has_revert_accounts(self) -> bool:
+        return not self.organization_id or bool(self.revert_units or self.role_arns)
 
     def _validate(self) -> None:
         super()._validate()
@@ -186,6 +196,9 @@ class ScheduledFleet(StackTable, FleetDefinition):
             ["state_bucket"],
             "with organization_id; each account has its own bucket",
         )
+        self._reject_unless(self.revert, ["revert_units"], "without revert = true")
+        if self.revert and not self._has_revert_accounts:
+            raise ValueError("revert: needs revert_units, the units or the root whose accounts opt in")
         if self.profile:
             raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:

@@ -9,7 +9,9 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.model import SourceKind
+from driftwarden.reports.storage.keys import LATEST
 from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.tables import StackTable
 from infra.iam.cloudformation import get_state_unconfirmed_arn
 from infra.iam.principals import allow_key_use
 from infra.iam.reads import allow_update_reads, deny_parameter_decryption
@@ -26,6 +28,7 @@ TASK_TOKEN_JUSTIFICATION = {
 CALLER_LOOKUP_JUSTIFICATION = {
     "LookUpCloudTrailEvents": "cloudtrail:LookupEvents has no resource-level permissions."
 }
+PARENTS_JUSTIFICATION = {"ListParents": "Any account of the organization can be the subject of a request."}
 """Justifications for `Resource: *`, by Sid prefix."""
 
 
@@ -79,6 +82,15 @@ def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     yield allow_key_use(arns.key, "s3", "sns")
     yield _allow_data_keys(arns, "kms:GenerateDataKey", "plans")
     yield _allow_data_keys(arns, "kms:Decrypt", "snapshots")
+
+
+def allow_report_listing(arns: GateArns) -> iam.PolicyStatement:
+    """Allow listing the keys of the latest reports, which name the discovered stacks."""
+    return iam.PolicyStatement(
+        actions=["s3:ListBucket"],
+        resources=[arns.reports],
+        conditions={"StringLike": {"s3:prefix": [LATEST]}},
+    )
 
 
 def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
@@ -195,9 +207,9 @@ def build_lock_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Policy
     yield from compact_statements(statements, "Lock")
 
 
-def deny_state_changes(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> iam.PolicyStatement:
-    """Deny reconfiguring the default state buckets and those of the stacks."""
-    names = ("cdkd-state-*", defaults.state_bucket, *(watched.state_bucket for watched in stacks))
+def deny_state_changes(tables: Sequence[StackTable], defaults: DeploymentDefaults) -> iam.PolicyStatement:
+    """Deny reconfiguring the default state buckets and those of the stacks and fleets."""
+    names = ("cdkd-state-*", defaults.state_bucket, *(table.state_bucket for table in tables))
     return deny_bucket_changes(f"arn:{cdk.Aws.PARTITION}:s3:::{name}" for name in names if name)
 
 

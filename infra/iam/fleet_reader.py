@@ -9,8 +9,10 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
+from driftwarden.remediation.permissions import list_default_types, list_update_read_actions
 from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from infra.config.grants import ReadGrants
+from infra.config.models import ScheduledFleet
 from infra.iam.assets import grant_asset_reads
 from infra.iam.cloudformation import ALL_STACKS_ARN, allow_stack_reads
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
@@ -18,6 +20,7 @@ from infra.iam.reads import (
     READ_JUSTIFICATIONS,
     allow_configured_reads,
     deny_parameter_decryption,
+    list_default_actions,
     suppress_secret_patterns,
 )
 from infra.iam.scanner import (
@@ -30,11 +33,13 @@ _TRAIL_ACTIONS: Final = [
     "cloudtrail:GetEventSelectors",
     "cloudtrail:GetTrailStatus",
 ]
-_STATE_JUSTIFICATIONS: Final = {
-    "CheckTrails": "The trails are not known in advance, and can belong to the management account.",
-    "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
+DECRYPT_JUSTIFICATION: Final = {
     "DecryptState": "The state bucket's key is not known in advance. "
     "Use is restricted to that bucket's objects, through S3.",
+}
+_STATE_JUSTIFICATIONS: Final = DECRYPT_JUSTIFICATION | {
+    "CheckTrails": "The trails are not known in advance, and can belong to the management account.",
+    "ListBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
 }
 
 
@@ -66,25 +71,41 @@ def grant_account_read(
         ("CheckTrails", _TRAIL_ACTIONS, ["*"]),
         ("CheckForwarding", ["events:DescribeRule", "events:ListTargetsByRule"], [rule]),
         ("ReadEnabledRegions", ["ec2:DescribeRegions"], ["*"]),
+        (
+            "ReadUpdateStatus",
+            sorted(list_update_read_actions(list_default_types()) - list_default_actions()),
+            ["*"],
+        ),
         ("ListBuckets", ["s3:ListAllMyBuckets"], ["*"]),
         ("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [*bucket_arns]),
         ("ReadState", ["s3:GetObject"], records),
     ):
         role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
-    conditions = {"kms:ViaService": "s3.*", "kms:EncryptionContext:aws:s3:arn": [*bucket_arns, *records]}
-    role.add_to_policy(
-        iam.PolicyStatement(
-            sid="DecryptState",
-            actions=["kms:Decrypt"],
-            resources=["*"],
-            conditions={"StringLike": conditions},
-        )
-    )
+    role.add_to_policy(allow_state_decryption(*bucket_arns))
     suppress_all_resources(role, READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
     suppress_wildcard_arns(role, "The rule has the same name in every region.", rule)
     suppress_wildcard_arns(
         role, "The role reads the records of all stacks of the account.", ALL_STACKS_ARN, *records
     )
+
+
+def allow_state_decryption(*bucket_arns: str) -> iam.PolicyStatement:
+    """Allow decrypting the objects of state buckets, through S3."""
+    objects = [*bucket_arns, *(f"{bucket}/*" for bucket in bucket_arns)]
+    conditions = {"kms:ViaService": "s3.*", "kms:EncryptionContext:aws:s3:arn": objects}
+    return iam.PolicyStatement(
+        sid="DecryptState", actions=["kms:Decrypt"], resources=["*"], conditions={"StringLike": conditions}
+    )
+
+
+def list_local_bucket_arns(fleets: Iterable[ScheduledFleet]) -> list[str]:
+    """Return the ARNs of the state buckets of fleets in the deployment's own account."""
+    default = f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+    buckets = sorted({fleet.state_bucket or default for fleet in fleets})
+    if default in buckets:
+        # Without the default bucket, discovery tries cdkd's deprecated name.
+        buckets.append(f"{default}-{cdk.Aws.REGION}")
+    return [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
 
 
 def grant_security_hub_import(scope: Construct, role: iam.Role) -> iam.Policy:

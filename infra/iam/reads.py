@@ -45,6 +45,9 @@ READ_JUSTIFICATIONS: Final = {
 }
 """Justification for `Resource: *`, by Sid prefix."""
 
+READ_POLICY_NAME: Final = "ReadAllTypes"
+"""Start of the logical ids of the default read policies."""
+
 _S3_EXPRESS_SESSION: Final = "s3express:CreateSession"
 _PARAMETER_CONTEXT: Final = "kms:EncryptionContext:PARAMETER_ARN"
 _SECRET_SUFFIX: Final = "-??????"  # noqa: S105 - matches the random suffix of a secret's ARN
@@ -94,7 +97,7 @@ def create_default_read_policies(scope: Construct, regions: Iterable[str] = ()) 
         regions: Regions of the stacks to read. Empty allows all regions.
     """
     statement = _allow_reads("Read", abbreviate_actions(list_default_actions()), regions)
-    policies = create_managed_policies(scope, "ReadAllTypes", [statement], READ_JUSTIFICATIONS)
+    policies = create_managed_policies(scope, READ_POLICY_NAME, [statement], READ_JUSTIFICATIONS)
     deny = iam.PolicyStatement(
         sid="DenyCustomerData", effect=iam.Effect.DENY, actions=list(DENIED_ACTIONS), resources=["*"]
     )

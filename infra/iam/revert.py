@@ -10,6 +10,7 @@ from pathlib import Path
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
+from constructs import Construct
 
 from driftwarden.core.model import ResourceState, StackRef, StateOrigin
 from driftwarden.remediation.approval.permission_check import RevertGrants, digest_physical_id
@@ -18,11 +19,15 @@ from driftwarden.remediation.approval.session_policy import build_grants
 from driftwarden.remediation.permissions import MULTI_REGION_TYPES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.state.schema import read_document
-from infra.config.models import WatchedStack
 from infra.config.state_file import read_state_file
-from infra.iam.reads import get_configured_types, get_resource_types
+from infra.config.tables import ScheduledFleet, StackTable, WatchedStack
+from infra.iam.cloudformation import get_state_unconfirmed_arn
+from infra.iam.fleet_reader import DECRYPT_JUSTIFICATION, allow_state_decryption
+from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
+from infra.iam.reads import deny_parameter_decryption, get_configured_types, get_resource_types
 from infra.iam.regions import GLOBAL_SERVICES, build_region_condition, get_global_regions
-from infra.iam.statements import compact_statements
+from infra.iam.self_protection import deny_bucket_changes
+from infra.iam.statements import compact_statements, create_managed_policies
 
 ANY_ROLE = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/*"
 
@@ -31,6 +36,10 @@ WRITE_JUSTIFICATION = {
     "individually and restricted by region, and Driftwarden's own resources are denied."
 }
 """Justification for `Resource: *`, by Sid prefix."""
+_ACCOUNT_JUSTIFICATION = {
+    "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
+    "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
+}
 
 MAX_ARN_CHARS = 20_000
 """Total ARN length that fits within IAM quotas. Larger stacks are scoped by session policies only."""
@@ -64,37 +73,100 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
     yield from compact_statements(statements, "Revert")
 
 
-def build_member_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
-    """Yield the `extra_write_actions` of stacks in other accounts, each valid only in its own account.
+def grant_account_writes(
+    scope: Construct, role: iam.Role, tables: Sequence[StackTable], *bucket_arns: str
+) -> list[iam.ManagedPolicy]:
+    """Allow a role to lock and revert any stack of its account. Session policies narrow it per resource.
 
-    Accounts with the same setting share a statement, because all of them must fit one inline policy.
+    The role cannot scan. The read policies of all types nearly fill IAM's quota, so a reader role has them.
+
+    Args:
+        scope: Parent of the managed policies.
+        role: The revert role of a member account, or that of the fleets in the deployment's own.
+        tables: The stacks and fleets whose `extra_write_actions` it gets.
+        *bucket_arns: cdkd state buckets, which hold the locks.
+
+    Returns:
+        The managed policies that were attached.
     """
-    groups: defaultdict[tuple[str, str], list[WatchedStack]] = defaultdict(list)
-    for watched in stacks:
-        for action in watched.extra_write_actions:
-            limits = json.dumps(_allow_pass_role(watched).to_json()) if action == PASS_ROLE else ""
-            groups[action, limits].append(watched)
+    writes = iam.PolicyStatement(actions=sorted(list_revert_role_actions(())), resources=[WILDCARD])
+    policies = create_managed_policies(scope, "Revert", [writes], _ACCOUNT_JUSTIFICATION)
+    for policy in policies:
+        role.add_managed_policy(policy)
+    locks = [f"{bucket}/*/lock.json" for bucket in bucket_arns]
+    unconfirmed = [get_state_unconfirmed_arn(bucket) for bucket in bucket_arns]
+    controls = [f"{bucket}/*/_driftwarden/*" for bucket in bucket_arns]
+    for sid, actions, resources in (
+        ("ListStateBucket", ["s3:ListBucket"], [*bucket_arns]),
+        ("ReadControlObjects", ["s3:GetObject"], [*locks, *controls]),
+        ("LockStacks", ["s3:PutObject", "s3:DeleteObject"], locks),
+        ("RecordReverts", ["s3:PutObject"], unconfirmed),
+    ):
+        role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
+    for statement in (
+        allow_state_decryption(*bucket_arns),
+        *compact_statements(_build_extra_statements(tables), "RevertExtra"),
+        deny_parameter_decryption(()),
+        deny_bucket_changes(bucket_arns),
+    ):
+        role.add_to_policy(statement)
+    suppress_all_resources(role, _ACCOUNT_JUSTIFICATION | DECRYPT_JUSTIFICATION)
+    reason = (
+        "A revert locks whichever stack it works on, reads its acceptances and records unconfirmed writes."
+    )
+    suppress_wildcard_arns(role, reason, *locks, *controls, *unconfirmed)
+    if any(table.passes_any_role for table in tables):
+        suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
+    return policies
+
+
+def _build_extra_statements(tables: Sequence[StackTable]) -> Iterator[iam.PolicyStatement]:
+    """Yield the `extra_write_actions`, each valid only in the accounts of its tables.
+
+    Tables with the same setting share a statement, because all member accounts use one template.
+    """
+    groups: defaultdict[tuple[str, str], list[StackTable]] = defaultdict(list)
+    for table in tables:
+        for action in table.extra_write_actions:
+            limits = json.dumps(_allow_pass_role(table).to_json()) if action == PASS_ROLE else ""
+            groups[action, limits].append(table)
     for (action, _), group in groups.items():
-        statement = (
-            _allow_pass_role(group[0])
-            if action == PASS_ROLE
-            else iam.PolicyStatement(actions=[action], resources=[WILDCARD])
-        )
-        accounts = sorted({watched.identity[0] for watched in group})
-        statement.add_condition("StringEquals", {"aws:PrincipalAccount": accounts})
-        yield statement
+        for operator, condition in _build_account_conditions(group):
+            statement = (
+                _allow_pass_role(group[0])
+                if action == PASS_ROLE
+                else iam.PolicyStatement(actions=[action], resources=[WILDCARD])
+            )
+            statement.add_condition(operator, condition)
+            yield statement
 
 
-def describe_grants(watched: WatchedStack) -> RevertGrants:
-    """Describe the stack's write permissions, so that the planner can check a plan against them."""
-    roles = read_state_file(Path(watched.state_file)).roles if watched.state_file else ()
-    records = _load_resources(watched) if _derive_arns_by_action(watched) else ()
-    return RevertGrants(
-        extra_actions=tuple(watched.extra_write_actions),
-        resource_types=get_configured_types(watched),
+def _build_account_conditions(tables: Sequence[StackTable]) -> Iterator[tuple[str, dict[str, list[str]]]]:
+    """Yield IAM conditions, one of which holds for a role in any account of the tables."""
+    accounts = {arn.split(":")[4] for table in tables for arn in table.reader_role_arns}
+    if accounts := accounts | {cdk.Aws.ACCOUNT_ID for table in tables if not table.is_remote}:
+        yield "StringEquals", {"aws:PrincipalAccount": sorted(accounts)}
+    fleets = [table for table in tables if isinstance(table, ScheduledFleet)]
+    if paths := {f"{fleet.organization_id}/*{unit}/*" for fleet in fleets for unit in fleet.revert_units}:
+        yield "ForAnyValue:StringLike", {"aws:PrincipalOrgPaths": sorted(paths)}
+
+
+def describe_grants(table: StackTable) -> RevertGrants:
+    """Describe a table's write permissions, so that the planner can check a plan against them."""
+    grants = RevertGrants(
+        extra_actions=tuple(table.extra_write_actions),
+        pass_roles=tuple(table.pass_roles),
+        pass_roles_to=tuple(table.pass_roles_to),
+    )
+    if not isinstance(table, WatchedStack):
+        return grants
+    roles = read_state_file(Path(table.state_file)).roles if table.state_file else ()
+    records = _load_resources(table) if _derive_arns_by_action(table) else ()
+    return replace(
+        grants,
+        resource_types=get_configured_types(table),
         resource_digests=tuple(digest_physical_id(record.physical_id) for record in records),
-        pass_roles=(*watched.pass_roles, *roles),
-        pass_roles_to=tuple(watched.pass_roles_to),
+        pass_roles=(*table.pass_roles, *roles),
     )
 
 
@@ -163,8 +235,8 @@ def _localize_arn(arn: str) -> str:
     )
 
 
-def _allow_pass_role(watched: WatchedStack) -> iam.PolicyStatement:
-    grants = describe_grants(watched)
+def _allow_pass_role(table: StackTable) -> iam.PolicyStatement:
+    grants = describe_grants(table)
     roles = [role if ":" in role else ANY_ROLE.removesuffix("*") + role for role in grants.pass_roles]
     return iam.PolicyStatement(
         actions=[PASS_ROLE],

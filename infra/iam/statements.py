@@ -67,14 +67,6 @@ def create_managed_policies(
     return policies
 
 
-def copy_inline(policy: iam.ManagedPolicy, role: iam.Role) -> None:
-    """Add the statements of a policy from `create_managed_policies` to a role's inline policy."""
-    for statement in map(iam.PolicyStatement.from_json, policy.document.to_json()["Statement"]):
-        role.add_to_policy(statement)
-        if statement.effect == iam.Effect.ALLOW:
-            _suppress_wildcard_actions(role, statement)
-
-
 def _suppress_wildcard_actions(scope: Construct, statement: iam.PolicyStatement) -> None:
     suppress_findings(
         scope,

@@ -23,7 +23,7 @@ from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.config.reminders import build_reminder_environment
 from infra.iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
-from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
+from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import, list_local_bucket_arns
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.organization import (
     MEMBER_ROLE_JUSTIFICATION,
@@ -244,14 +244,8 @@ class FleetInfrastructure(Construct):
         )
         local_fleets = [fleet for fleet in config.fleets if not fleet.is_remote]
         if local_fleets:
-            default = f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
-            buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
-            if default in buckets:
-                # Without the default bucket, discovery tries cdkd's deprecated name.
-                buckets.append(f"{default}-{cdk.Aws.REGION}")
-            arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
             reads = create_default_read_policies(self)
-            grant_account_read(self._reader, reads, local_fleets, *arns)
+            grant_account_read(self._reader, reads, local_fleets, *list_local_bucket_arns(local_fleets))
             if any(fleet.security_hub for fleet in local_fleets):
                 grant_security_hub_import(self, self._reader)
             # A new schedule can start a run at once.
@@ -370,6 +364,7 @@ class FleetInfrastructure(Construct):
             "attribution": fleet.attribution,
             "changesQueue": get_changes_queue_name(defaults) if fleet.watch_events else None,
             "securityHub": fleet.security_hub,
+            "hasGate": fleet.revert,
             "eventBus": fleet.event_bus,
             "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
         }
@@ -410,7 +405,7 @@ class FleetInfrastructure(Construct):
             name=fleet.name,
             arn=machine.state_machine_arn,
             interval_minutes=compute_scan_interval(fleet),
-            uses_event_history=fleet.attribution,
+            uses_event_history=fleet.attribution or (fleet.revert and self._shared.defaults.four_eyes),
             digest=fleet.digest,
         )
         publish_scan_target(self, target)

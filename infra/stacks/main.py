@@ -102,14 +102,11 @@ class DriftwardenStack(DeploymentStack):
         self._exported_arns = self._export_arns()
         """ARNs imported by the other stacks. These resources must never be replaced."""
         cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
-        revertible = [watched for watched in config.stacks if watched.revert]
         watches_events = any(table.watch_events for table in config.tables)
-        if not revertible and not watches_events:
+        if not config.allows_reverts and not watches_events:
             return
         shared = add_code_assets(self, self.common)
-        gate = ApprovalWorkflow(self, "Gate", stacks=revertible, shared=shared) if revertible else None
-        if gate:
-            self._add_gate_outputs(gate)
+        gate = ApprovalWorkflow(self, "Gate", config=config, shared=shared) if config.allows_reverts else None
         if watches_events:
             changes = ChangeEventPipeline(
                 self,
@@ -163,9 +160,3 @@ class DriftwardenStack(DeploymentStack):
         return {
             name: self.export_value(arn, name=f"{self.stack_name}:{name}Arn") for name, arn in arns.items()
         }
-
-    def _add_gate_outputs(self, gate: ApprovalWorkflow) -> None:
-        cdk.CfnOutput(self, "RevertStateMachineArn", value=gate.revert.state_machine_arn)
-        cdk.CfnOutput(self, "RunStateMachineArn", value=gate.run.state_machine_arn)
-        cdk.CfnOutput(self, "DecideStateMachineArn", value=gate.decide.state_machine_arn)
-        cdk.CfnOutput(self, "ApprovalsTopicArn", value=gate.topic.topic_arn)

@@ -6,10 +6,7 @@ no access to the hub account.
 
 from __future__ import annotations
 
-import fnmatch
-import re
 from collections.abc import Iterable, Sequence
-from typing import Final
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
@@ -17,23 +14,15 @@ from constructs import Construct
 
 from driftwarden.fleet.deployment import MEMBER_STACK
 from driftwarden.fleet.organization import READER_ROLE_NAME
-from driftwarden.remediation.write_permissions import list_revert_role_actions
+from driftwarden.fleet.reverts import REVERT_ROLE_NAME
+from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from infra.config.grants import ReadGrants
 from infra.config.models import DeploymentConfig
-from infra.iam.cloudformation import get_state_unconfirmed_arn
+from infra.config.tables import StackTable
 from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.reads import abbreviate_actions, create_default_read_policies, list_default_actions
-from infra.iam.revert import ANY_ROLE, build_member_write_statements
-from infra.iam.self_protection import deny_bucket_changes
-from infra.iam.statements import compact_statements, copy_inline, create_managed_policies
-from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH, MAX_POLICIES_PER_ROLE
-
-_WRITE_JUSTIFICATION: Final = {
-    "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
-    "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
-}
-REVERT_ROLE_NAME: Final = "driftwarden-reverter"
+from infra.iam.reads import READ_POLICY_NAME, create_default_read_policies
+from infra.iam.revert import grant_account_writes
+from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH
 
 
 def add_member_template(app: cdk.App, config: DeploymentConfig, *, reverter_only: bool = False) -> cdk.Stack:
@@ -75,18 +64,17 @@ class MemberStack(cdk.Stack):
             "sts:ExternalId": self._external_id,
         }
         self._state_bucket_arn = self._add_state_bucket_parameter()
-        self._stacks = [watched for watched in config.stacks if watched.role_arn]
-        reads = create_default_read_policies(self)
+        tables = [table for table in config.tables if table.is_remote]
         if not reverter_only:
-            self._create_reader([table for table in config.tables if table.is_remote], reads)
-        self._create_revert_role(reads)
+            self._create_reader(tables)
+        self._create_revert_role(tables)
 
-    def _create_reader(self, grants: Sequence[ReadGrants], reads: Sequence[iam.ManagedPolicy]) -> None:
+    def _create_reader(self, grants: Sequence[ReadGrants]) -> None:
         reader = self._create_role(
             READER_ROLE_NAME, "reads stacks and their state", ("scan", "gate", "discover")
         )
         self._trust_cli_users(reader)
-        grant_account_read(reader, reads, grants, self._state_bucket_arn)
+        grant_account_read(reader, create_default_read_policies(self), grants, self._state_bucket_arn)
         imports = self._add_opt_in_condition(
             "ImportFindings", "Whether findings are imported into Security Hub here."
         )
@@ -172,36 +160,18 @@ class MemberStack(cdk.Stack):
         ).value_as_string
         return cdk.CfnCondition(self, f"{name}Enabled", expression=cdk.Fn.condition_equals(value, "yes"))
 
-    def _create_revert_role(self, reads: Sequence[iam.ManagedPolicy]) -> None:
-        enabled = self._add_opt_in_condition("AllowReverts", "Whether to create a role for approved reverts.")
+    def _create_revert_role(self, tables: Sequence[StackTable]) -> None:
+        requested = self._add_opt_in_condition(
+            "AllowReverts", "Whether to create a role for approved reverts."
+        )
+        # In the hub, this role could change the gate. The gate creates its own, which cannot.
+        is_member = cdk.Fn.condition_not(cdk.Fn.condition_equals(cdk.Aws.ACCOUNT_ID, self._hub))
+        enabled = cdk.CfnCondition(
+            self, "HasRevertRole", expression=cdk.Fn.condition_and(requested, is_member)
+        )
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
-        readable = re.compile("|".join(map(fnmatch.translate, abbreviate_actions(list_default_actions()))))
-        actions = {action for action in list_revert_role_actions(()) if not readable.match(action)}
-        write_statement = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
-        writes = create_managed_policies(self, "Revert", [write_statement], _WRITE_JUSTIFICATION)
-        # The read policies grow with the registry. Those beyond IAM's quota per role are copied inline.
-        room = MAX_POLICIES_PER_ROLE - len(writes)
-        grant_account_read(role, (*reads[:room], *writes), self._stacks, self._state_bucket_arn)
-        for policy in reads[room:]:
-            copy_inline(policy, role)
-        locks = f"{self._state_bucket_arn}/*/lock.json"
-        role.add_to_policy(
-            iam.PolicyStatement(
-                sid="LockStacks", actions=["s3:PutObject", "s3:DeleteObject"], resources=[locks]
-            )
-        )
-        suppress_wildcard_arns(role, "A revert locks whichever stack it works on, as a deploy does.", locks)
-        unconfirmed = get_state_unconfirmed_arn(self._state_bucket_arn)
-        role.add_to_policy(
-            iam.PolicyStatement(sid="RecordReverts", actions=["s3:PutObject"], resources=[unconfirmed])
-        )
-        suppress_wildcard_arns(role, "Records of unconfirmed reverts hide no finding.", unconfirmed)
-        for statement in compact_statements(build_member_write_statements(self._stacks), "RevertExtra"):
-            role.add_to_policy(statement)
-        if any(watched.passes_any_role for watched in self._stacks):
-            suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
-        role.add_to_policy(_deny_own_roles([*reads, *writes]))
-        role.add_to_policy(deny_bucket_changes([self._state_bucket_arn]))
+        writes = grant_account_writes(self, role, tables, self._state_bucket_arn)
+        role.add_to_policy(_deny_own_resources(writes))
         _apply_condition(enabled, role, *writes)
 
 
@@ -212,12 +182,15 @@ def _apply_condition(condition: cdk.CfnCondition, *constructs: Construct) -> Non
                 part.cfn_options.condition = condition
 
 
-def _deny_own_roles(policies: Sequence[iam.ManagedPolicy]) -> iam.PolicyStatement:
-    """Prevent privilege escalation through changes to Driftwarden's own roles and their policies."""
+def _deny_own_resources(policies: Sequence[iam.ManagedPolicy]) -> iam.PolicyStatement:
+    """Prevent changes to Driftwarden's own roles, their policies and the rule that forwards events."""
     arn_pattern = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
+    # The reader role can be in another stack. CloudFormation puts the logical id into a policy's name.
+    reads = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:policy/*-{READ_POLICY_NAME}*"
+    rule = f"arn:{cdk.Aws.PARTITION}:events:*:{cdk.Aws.ACCOUNT_ID}:rule/{FORWARDING_RULE}"
     return iam.PolicyStatement(
-        sid="DenyOwnRoles",
+        sid="DenyOwnResources",
         effect=iam.Effect.DENY,
-        actions=["iam:*"],
-        resources=[arn_pattern, *(policy.managed_policy_arn for policy in policies)],
+        actions=["events:*", "iam:*"],
+        resources=[arn_pattern, reads, rule, *(policy.managed_policy_arn for policy in policies)],
     )

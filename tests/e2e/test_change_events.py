@@ -6,14 +6,14 @@ import json
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Any, Final
 
 import pytest
 
+from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Alert, Deployment
 from tests.e2e.edits import EDITS
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.emulator import REGION, Emulator
 from tests.e2e.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
@@ -36,34 +36,11 @@ class Scenario:
         edit.apply(self.emulator, self.samples.get_physical_id(STACK, logical_id))
 
     def send_event(self, source: str, name: str, parameters: dict[str, Any]) -> None:
-        """Send a CloudTrail event to the rule's target queue. Only AWS can put such an event on the bus."""
-        detail = {
-            "eventVersion": "1.11",
-            "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/ann"},
-            "eventTime": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
-            "eventSource": f"{source}.amazonaws.com",
-            "eventName": name,
-            "awsRegion": REGION,
-            "requestParameters": parameters,
-            "readOnly": False,
-            "managementEvent": True,
-            "eventCategory": "Management",
-            "recipientAccountId": ACCOUNT,
-        }
-        event = {
-            "id": "1",
-            "account": ACCOUNT,
-            "region": REGION,
-            "time": detail["eventTime"],
-            "resources": [],
-            "source": f"aws.{source}",
-            "detail-type": "AWS API Call via CloudTrail",
-            "detail": detail,
-        }
+        event = build_change_event(source, name, parameters)
         assert self.matches_rule(event)
         assert not self.matches_rule(event | {"source": "other.source"})
-        assert not self.matches_rule(event | {"detail": detail | {"errorCode": "AccessDenied"}})
-        self.emulator.client("sqs").send_message(QueueUrl=self.queue, MessageBody=json.dumps(event))
+        assert not self.matches_rule(event | {"detail": event["detail"] | {"errorCode": "AccessDenied"}})
+        send_change_event(self.emulator, event)
 
     def matches_rule(self, event: dict[str, Any]) -> bool:
         client = self.emulator.client("events")

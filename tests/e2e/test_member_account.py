@@ -1,14 +1,15 @@
-"""Scan and revert a stack in another account through the member template's roles, with IAM enforced."""
+"""Scan and revert listed and discovered stacks in another account, with IAM enforced."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 import pytest
 
 from tests.e2e.assembly import create_stack
+from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
@@ -35,19 +36,22 @@ revert_role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reverter"
 secrets = ["arn:aws:secretsmanager:{REGION}:{MEMBER}:secret:shop/database"]
 attribution = true
 
-[[stacks]]
-name = "Billing"
-region = "{REGION}"
-source = "cloudformation"
-role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reader"
-revert = true
-revert_role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reverter"
-
 [[fleets]]
 name = "everything"
-source = "cdkd"
 role_arns = ["arn:aws:iam::{MEMBER}:role/driftwarden-reader"]
+regions = ["{REGION}"]
+exclude = ["driftwarden-member"]
+revert = true
+
+[[fleets]]
+name = "hub"
+regions = ["{REGION}"]
+include = ["Billing"]
+revert = true
 """
+BILLING: Final = (
+    "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
+)
 
 
 @pytest.fixture(scope="module")
@@ -84,26 +88,54 @@ def test_drift_is_reported_and_reverted_after_approval(gate: GateDriver) -> None
     assert DATABASE_PASSWORD not in gate.deployment.dump_reports_bucket()
 
 
-def test_cloudformation_stack_is_reverted_under_a_lock_in_the_hub(gate: GateDriver) -> None:
-    member, template = gate.emulator.for_account(MEMBER), gate.emulator.folder / "billing.yaml"
-    template.write_text(
-        "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
+def deploy_billing(emulator: Emulator) -> None:
+    emulator.client("cloudformation").create_stack(StackName="Billing", TemplateBody=BILLING)
+    emulator.client("cloudformation").get_waiter("stack_create_complete").wait(
+        StackName="Billing", WaiterConfig={"Delay": 1}
     )
-    create_stack(member, "Billing", template, "templates")
-    sqs = member.client("sqs")
-    sqs.set_queue_attributes(
-        QueueUrl=sqs.get_queue_url(QueueName="bills")["QueueUrl"], Attributes={"DelaySeconds": "9"}
-    )
-    assert gate.deployment.scan("Billing")["exitStatus"] == 1
 
-    run = gate.open("Billing", source="cloudformation")
+
+def edit_billing(emulator: Emulator) -> dict[str, Any]:
+    """Change the queue's delay, and return the request's parameters as CloudTrail records them."""
+    sqs = emulator.client("sqs")
+    url = sqs.get_queue_url(QueueName="bills")["QueueUrl"]
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "9"})
+    return {"queueUrl": url, "attributes": {"DelaySeconds": "9"}}
+
+
+def get_delay(emulator: Emulator) -> str:
+    sqs = emulator.client("sqs")
+    url = sqs.get_queue_url(QueueName="bills")["QueueUrl"]
+    return str(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]["DelaySeconds"])
+
+
+def test_new_stack_is_discovered_alerted_through_an_event_and_reverted(gate: GateDriver) -> None:
+    hub, member = gate.emulator, gate.emulator.for_account(MEMBER)
+    for emulator in (hub, member):
+        deploy_billing(emulator)
+    totals = json.loads(run_fleet(hub)["output"])["totals"]
+    assert (totals["stacks"], totals["notScanned"], totals["checked"]) == (3, 0, totals["resources"])
+    assert gate.deployment.get_latest_report("Network", account=MEMBER)["findings"]
+
+    edit_billing(hub)
+    event = build_change_event("sqs", "SetQueueAttributes", edit_billing(member), MEMBER)
+    send_change_event(hub, event)
+    alert = gate.deployment.wait_for_alerts({"Billing"})["Billing"]
+    (finding,) = alert.body["findings"]
+    assert (alert.body["account"], finding["logicalId"]) == (MEMBER, "Queue")
+    assert f"driftwarden revert request {finding['id']}" in alert.raw
+
+    run = gate.open("Billing", findings=[finding["id"]])
     gate.decide(run, "approve")
 
     assert gate.wait_for_execution(run.execution)["status"] == "SUCCEEDED"
-    assert gate.deployment.scan("Billing")["exitStatus"] == 0
+    assert gate.wait_for_notification("reverted", run).body["account"] == MEMBER
+    assert (get_delay(member), get_delay(hub)) == ("1", "9")
 
 
-def test_fleet_discovers_and_reads_the_stacks(gate: GateDriver) -> None:
-    totals = json.loads(run_fleet(gate.emulator)["output"])["totals"]
-    assert (totals["stacks"], totals["notScanned"], totals["checked"]) == (3, 0, totals["resources"])
-    assert gate.deployment.get_latest_report("Network", account=MEMBER)["findings"]
+def test_stack_of_the_same_name_is_reverted_in_the_hub(gate: GateDriver) -> None:
+    run = gate.open("Billing", account=ACCOUNT, source="cloudformation")
+    gate.decide(run, "approve")
+
+    assert gate.wait_for_execution(run.execution)["status"] == "SUCCEEDED"
+    assert get_delay(gate.emulator) == "1"

@@ -56,7 +56,11 @@ class SimulatedRole:
 
     def __init__(self, assembly: Path, prefix: str, account: str = ACCOUNT) -> None:
         self.account = account
-        templates = (json.loads(path.read_text())["Resources"] for path in assembly.rglob("*.template.json"))
+        # The stack set of the revert role has a copy of the member template's.
+        paths = (
+            path for path in assembly.rglob("*.template.json") if path.parent.name != "assembly-reverter"
+        )
+        templates = (json.loads(path.read_text())["Resources"] for path in paths)
         ((resources, name),) = (
             (resources, name)
             for resources in templates

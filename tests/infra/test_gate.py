@@ -12,7 +12,6 @@ import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
-from driftwarden.core.model import StackRef
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import is_read_action
@@ -347,12 +346,13 @@ class TestRoles:
             ]
             for role in ("GatePlanner", "GateExecutor")
         }
-        assert assumed == {"GatePlanner": [reader], "GateExecutor": [writer]}
+        assert assumed == {"GatePlanner": [reader], "GateExecutor": [reader, writer]}
         functions = assembly.find_resources("AWS::Lambda::Function")
-        for prefix, arn in (("GatePlanner", reader), ("GateExecutor", writer)):
+        table = {"roleArn": reader, "revertRoleArn": writer, "stateBucket": "cdkd-state-444455556666"}
+        for prefix in assumed:
             (function,) = (f for key, f in functions.items() if key.startswith(prefix))
             stacks = json.loads(function["Environment"]["Variables"]["REVERTIBLE_STACKS"])
-            assert stacks == {"us-east-1/Shop": {"roleArn": arn, "stateBucket": "cdkd-state-444455556666"}}
+            assert stacks == {"444455556666/us-east-1/Shop": table}
 
 
 class TestUserPolicies:
@@ -696,6 +696,5 @@ class TestConfiguration:
             "DECIDE_ARN": "d",
         }
         environment = GateEnvironment.load(required)
-        assert len(environment.watched) == 40
-        ref = StackRef(f"Stack{'x' * 60}39", "us-east-1")
-        assert environment.get_revertible_stack(ref).settings.state_prefix == "other"
+        assert len(environment.tables) == 40
+        assert environment.tables[f"us-east-1/Stack{'x' * 60}39"].state_prefix == "other"

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import infra
+from driftwarden.remediation.write_permissions import list_revert_role_actions
 from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
 from infra.stacks.quotas import (
     MAX_INLINE_POLICY_CHARS,
@@ -161,10 +162,13 @@ def test_reverts_are_opt_in(template: dict[str, Any]) -> None:
     assert template["Parameters"]["AllowReverts"]["Default"] == "no"
     reader = find_role(template, "driftwarden-reader")
     conditional = {
-        key for key, item in template["Resources"].items() if item.get("Condition") == "AllowRevertsEnabled"
+        key for key, item in template["Resources"].items() if item.get("Condition") == "HasRevertRole"
     }
     assert reader.get("Condition") is None
-    assert find_role(template, "driftwarden-reverter")["Condition"] == "AllowRevertsEnabled"
+    assert find_role(template, "driftwarden-reverter")["Condition"] == "HasRevertRole"
+    requested, is_member = template["Conditions"]["HasRevertRole"]["Fn::And"]
+    assert requested == {"Condition": "AllowRevertsEnabled"}
+    assert is_member == {"Fn::Not": [{"Fn::Equals": [{"Ref": "AWS::AccountId"}, {"Ref": "HubAccountId"}]}]}
     unconditional = {key for key in template["Resources"] if key not in conditional}
     written = json.dumps([template["Resources"][key] for key in unconditional])
     assert '"sqs:SetQueueAttributes"' not in written
@@ -184,6 +188,23 @@ def test_template_fits_quotas_without_bootstrapping(synthesized: Path, template:
             )
             assert len(render_with_placeholders(document)) <= quota
         assert len(resource["Properties"].get("ManagedPolicyArns", [])) <= MAX_POLICIES_PER_ROLE
+
+
+def test_revert_role_uses_at_most_half_of_each_quota(template: dict[str, Any]) -> None:
+    """Its actions grow with the registry schemas, and `extra_write_actions` go into its inline policy."""
+    policies = find_role(template, "driftwarden-reverter")["Properties"]["ManagedPolicyArns"]
+    (inline,) = (
+        resource["Properties"]["PolicyDocument"]
+        for resource in template["Resources"].values()
+        if resource["Type"] == "AWS::IAM::Policy" and resource.get("Condition") == "HasRevertRole"
+    )
+    assert len(policies) <= MAX_POLICIES_PER_ROLE / 2
+    assert len(render_with_placeholders(inline)) <= MAX_INLINE_POLICY_CHARS / 2
+
+
+def test_revert_role_writes_only_what_reverts_declare_and_locks(template: dict[str, Any]) -> None:
+    state = {"kms:Decrypt", "s3:DeleteObject", "s3:GetObject", "s3:ListBucket", "s3:PutObject"}
+    assert list_allowed_actions(template, "driftwarden-reverter") == list_revert_role_actions(()) | state
 
 
 @pytest.mark.slow

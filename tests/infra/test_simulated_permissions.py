@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -43,6 +44,7 @@ SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
 ROLE = arn("iam:role/service-role/worker")
 EXTRA = ["iam:PassRole", "lambda:PutProvisionedConcurrencyConfig"]
 REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}']"
+ORGANIZATION, UNIT = "o-abcdefghij", "ou-abcd-11111111"
 CONFIG = f"""
 [defaults]
 deployment = "Driftwarden-staging"
@@ -75,9 +77,16 @@ revert = true
 name = "all"
 source = "cloudformation"
 extra_read_actions = ["glue:GetPartitions"]
+{REVERTS}
+[[fleets]]
+name = "organization"
+organization_id = "{ORGANIZATION}"
+revert_units = ["{UNIT}"]
+revert = true
+extra_write_actions = ["iot:UpdateThing"]
 """
-READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "driftwardenreverter")
-WRITERS = ("GateWriter", "driftwardenreverter")
+READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "GateFleetsReader")
+WRITERS = ("GateWriter", "GateFleetsWriter", "driftwardenreverter")
 
 
 @pytest.fixture(scope="module")
@@ -207,18 +216,17 @@ def test_only_replicas_are_read_in_other_regions(assembly: Path) -> None:
     assert SimulatedRole(assembly, "ScanDefault").list_denied(requests) == ["ec2:DescribeVpcs"]
 
 
-@pytest.mark.parametrize("role", ["GateExecutor", "driftwardenreverter"])
+@pytest.mark.parametrize("role", ["GateExecutor", "GateFleetsReader", "driftwardenreader"])
 def test_executor_can_make_the_reads_of_an_update(assembly: Path, role: str) -> None:
     actions = list_update_read_actions(list_default_types())
     assert "cloudformation:GetResourceRequestStatus" in actions
     assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
 
 
-@pytest.mark.parametrize("role", ["GatePlanner", "driftwardenreader"])
-def test_planner_can_make_the_reads_of_a_dry_run(assembly: Path, role: str) -> None:
+def test_planner_can_make_the_reads_of_a_dry_run(assembly: Path) -> None:
     polls = {"appsync:GetSchemaCreationStatus", "cloudformation:GetResourceRequestStatus"}
     actions = list_update_read_actions(list_default_types()) - polls
-    assert SimulatedRole(assembly, role).list_denied(map(build_request, actions)) == []
+    assert SimulatedRole(assembly, "GatePlanner").list_denied(map(build_request, actions)) == []
 
 
 def test_every_type_with_update_calls_has_a_target() -> None:
@@ -280,13 +288,66 @@ def test_extra_writes_apply_only_in_the_configured_member_account(assembly: Path
     assert SimulatedRole(assembly, "driftwardenreverter", account="999999999999").decide(request) != [ALLOWED]
 
 
-def test_grants_and_denies_match_truncated_names(assembly: Path) -> None:
+def test_only_the_executor_assumes_revert_roles_and_only_in_units_that_opted_in(assembly: Path) -> None:
+    def assume(name: str, unit: str, organization: str = ORGANIZATION) -> Request:
+        path = f"{organization}/r-abcd/{unit}/ou-abcd-33333333/"
+        context: Any = {"aws:ResourceOrgID": organization, "aws:ResourceOrgPaths": [path]}
+        return Request("sts:AssumeRole", f"arn:aws:iam::999999999999:role/{name}", context=context)
+
+    requests = {
+        "reader": assume("driftwarden-reader", UNIT),
+        "reverter": assume("driftwarden-reverter", UNIT),
+        "other unit": assume("driftwarden-reverter", "ou-abcd-22222222"),
+        "other organization": assume("driftwarden-reverter", UNIT, "o-zzzzzzzzzz"),
+        "other role": assume("Admin", UNIT),
+    }
+    expected = {"GateExecutor": ["reader", "reverter"], "GatePlanner": ["reader"], "ScannerRole": ["reader"]}
+    for role, allowed in expected.items():
+        decisions = zip(requests, SimulatedRole(assembly, role).decide(*requests.values()), strict=True)
+        assert [name for name, decision in decisions if decision == ALLOWED] == allowed, role
+
+
+def test_member_revert_role_cannot_change_the_member_resources(assembly: Path) -> None:
+    policy = arn("iam:policy/StackSet-driftwarden-member-1a2b-ReadAllTypes1A2B3C4D-Zx9")
+    decisions = SimulatedRole(assembly, "driftwardenreverter").decide(
+        build_request("iam:CreatePolicyVersion", policy),
+        build_request("iam:PutRolePolicy", arn("iam:role/driftwarden-reader")),
+        Request("events:PutRule", arn("events:rule/driftwarden-forward")),
+    )
+    assert set(decisions) == {EXPLICITLY_DENIED}
+
+
+def test_extra_writes_of_an_organization_apply_only_in_its_units(assembly: Path) -> None:
+    contexts: Any = (
+        {"aws:PrincipalOrgPaths": [f"{ORGANIZATION}/r-abcd/{unit}/"]} for unit in (UNIT, "ou-abcd-2")
+    )
+    requests = (Request("iot:UpdateThing", context=context) for context in contexts)
+    assert SimulatedRole(assembly, "driftwardenreverter").decide(*requests) == [ALLOWED, "ImplicitlyDenied"]
+
+
+@pytest.mark.parametrize("role", ["GateFleetsWriter", "driftwardenreverter"])
+def test_revert_roles_of_fleets_lock_stacks_but_write_no_state(assembly: Path, role: str) -> None:
+    lock, state = (
+        arn(f"s3:cdkd-state-{ACCOUNT}/cdkd/Shop/{REGION}/{name}.json") for name in ("lock", "state")
+    )
+    accepted = arn(f"s3:cdkd-state-{ACCOUNT}/cdkd/_driftwarden/acceptances/Shop/{REGION}.json")
+    allowed = [
+        *(Request(f"s3:{verb}Object", lock) for verb in ("Get", "Put", "Delete")),
+        Request("s3:GetObject", accepted),
+    ]
+    denied = [Request("s3:PutObject", key) for key in (state, accepted)]
+    decisions = SimulatedRole(assembly, role).decide(*allowed, *denied)
+    assert [decision == ALLOWED for decision in decisions] == [True] * len(allowed) + [False] * len(denied)
+
+
+@pytest.mark.parametrize("role", ["GateWriter", "GateFleetsWriter"])
+def test_grants_and_denies_match_truncated_names(assembly: Path, role: str) -> None:
     scanner = arn("lambda:function:Driftwarden-staging-scann-ScanDefaulteucentral1Fun-1GRP3N0TVA1LD")
     log = arn("logs:log-group:/aws/vendedlogs/states/DriftwardenstagingGate1A2B3C4D-RunLog")
     assert SimulatedRole(assembly, "ChangesWatcher").decide(Request("lambda:InvokeFunction", scanner)) == [
         ALLOWED
     ]
-    decisions = SimulatedRole(assembly, "GateWriter").decide(
+    decisions = SimulatedRole(assembly, role).decide(
         Request("lambda:UpdateFunctionConfiguration", scanner),
         Request("logs:PutRetentionPolicy", log),
         Request("s3:PutObject", arn("s3:own-resource/accounts/1.json")),

@@ -32,7 +32,7 @@ def revert() -> None:
 
 
 @revert.command()
-@click.argument("names", nargs=-1, required=True, metavar="ID...|STACK")
+@click.argument("names", nargs=-1, required=True, metavar="ID...|[ACCOUNT/]STACK")
 @click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove its undeclared values.")
 @click.option("--stack-region", metavar="REGION", help="The stack's region; the deployment's by default.")
 @click.option(
@@ -60,12 +60,16 @@ def request(redactor: Redactor, /, *, names: tuple[str, ...], reason: str, **opt
             "--remove-undeclared."
         )
     client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
-    target = {"findings": names} if has_ids else {"stack": names[0], "region": client.clients.region}
+    account, _, stack = names[0].rpartition("/")
+    whole = {"stack": stack, "region": client.clients.region} | ({"account": account} if account else {})
+    target = {"findings": names} if has_ids else whole
     response = client.request(target | selection, reason)
     if out.json:
         out.print_json(response)
         return 0
     outcome, plan_id = response["outcome"], response["planId"][:SHORT_ID_LENGTH]
+    if "account" in response:
+        out.print_line(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
     if outcome == "nothingToRevert":
         out.print_line("Nothing to revert: all recorded values match AWS.")
     elif outcome == "alreadyOpen":

@@ -84,6 +84,11 @@ class StackId:
         """See `StackRef.qualified_name`."""
         return self.ref.qualified_name
 
+    @property
+    def description(self) -> str:
+        """The stack in a sentence, such as `Shop in eu-west-1 of account 111122223333`."""
+        return f"{self.name} in {self.region}" + (f" of account {self.account}" if self.account else "")
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateOrigin:

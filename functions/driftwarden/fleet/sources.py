@@ -108,6 +108,12 @@ class FleetDefinition(SourceSettings):
         """The sources that the fleet covers."""
         return (self.source,) if self.source else tuple(SourceKind)
 
+    def selects(self, ref: StackRef) -> bool:
+        """Return whether the stack has one of the fleet's sources, and matches its patterns."""
+        include, exclude = tuple(product(self.include, self.regions)), tuple(self.exclude)
+        source = StateSource(kind=ref.source, state_prefix="", include=include, exclude=exclude)
+        return ref.source in self.kinds and source.includes(ref)
+
 
 class _Defaults(SourceSettings):
     model_config = ConfigDict(extra="ignore")

@@ -328,7 +328,7 @@ class PlanContent(ExtensibleModel):
 
     def get_finding_id(self, logical_id: str, path: str) -> str:
         """Return the id of the finding that an item undoes."""
-        return compute_finding_id(StackId.from_ref(self.ref, self.account), logical_id, path)
+        return compute_finding_id(self.stack_id, logical_id, path)
 
     def list_items(self) -> list[tuple[str, PlanItem]]:
         """Return each change and removal with its logical id."""
@@ -344,6 +344,11 @@ class PlanContent(ExtensibleModel):
     def order(self) -> tuple[str, ...]:
         """Logical ids, dependencies first. Empty in a plan loaded from storage."""
         return self._order
+
+    @property
+    def stack_id(self) -> StackId:
+        """The planned stack with its account."""
+        return StackId.from_ref(self.ref, self.account)
 
     @property
     def ref(self) -> StackRef:

@@ -213,8 +213,8 @@ class GateHarness:
 
     def run(self, plan: dict[str, Any]) -> dict[str, Any]:
         """Return the input of a plan's run."""
-        run_fields = {name: plan[name] for name in ("planId", "number", "source", "requestedBy", "review")}
-        return {"stack": plan["stack"], "region": plan["region"], "reason": "undo", **run_fields}
+        names = ("account", "stack", "region", "source", "planId", "number", "requestedBy", "review")
+        return {"reason": "undo", **{name: plan[name] for name in names if name in plan}}
 
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""

@@ -275,7 +275,10 @@ class TestOutcome:
         gate.harness.alerts()
         assert gate.notify(plan, "expired")["ending"] == "expired"
         (notification,) = gate.harness.alerts()
-        assert notification["Subject"] == "WARNING [revert] Shop us-east-1: expired, nothing was changed"
+        assert (
+            notification["Subject"]
+            == "WARNING [revert] Shop 123456789012 us-east-1: expired, nothing was changed"
+        )
 
 
 def _is_final_result_write(operation: str, arguments: dict[str, Any]) -> bool:

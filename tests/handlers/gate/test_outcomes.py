@@ -41,7 +41,7 @@ def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
 def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate)
-    assert subject == "CRITICAL [revert] Shop us-east-1: reverted, 1 still drifted"
+    assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: reverted, 1 still drifted"
     assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
         ("Returns", "critical")
     ]
@@ -96,7 +96,7 @@ def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
     add_public_policy(gate)
     gate.request_approval(gate.plan(removals=True))
     (request,) = gate.harness.alerts()
-    assert request["Subject"] == "CRITICAL [revert] Shop us-east-1: 2 resources to approve"
+    assert request["Subject"] == "CRITICAL [revert] Shop 123456789012 us-east-1: 2 resources to approve"
 
 
 @pytest.mark.parametrize(

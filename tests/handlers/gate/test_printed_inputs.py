@@ -34,7 +34,7 @@ def test_decision_in_request_and_reminder(
     _, request = get_last_email(gate)
     gate.remind(plan)
     subject, reminder = get_last_email(gate)
-    assert subject == "MEDIUM [revert] Shop us-east-1: 2 resources still to approve"
+    assert subject == "MEDIUM [revert] Shop 123456789012 us-east-1: 2 resources still to approve"
     assert extract_commands(reminder) == extract_commands(request)
     decision = find_input(reminder, label)
     assert decision == find_input(request, label)
@@ -51,7 +51,7 @@ def test_input_in_expiry_email_opens_a_new_request(gate: Any, plan: Any) -> None
     gate.notify(plan, "expired")
     gate.states.end(f"{RUN}:{plan['name']}", "FAILED")
     request = find_input(get_last_email(gate)[1], "start it with")
-    assert request.keys() == {"stack", "region", "source", "removals", "reason"}
+    assert request.keys() == {"account", "stack", "region", "source", "removals", "reason"}
     retry = gate.plan(**request)
     gate.request_approval(retry, token="token-2")
     gate.decide(retry)

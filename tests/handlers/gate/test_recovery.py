@@ -97,7 +97,10 @@ class TestCancellation:
         assert gate.calls.tokens == ["token-1"]
         assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
         (notification,) = gate.harness.alerts()
-        assert notification["Subject"] == "INFO [revert] Shop us-east-1: cancelled, nothing was changed"
+        assert (
+            notification["Subject"]
+            == "INFO [revert] Shop 123456789012 us-east-1: cancelled, nothing was changed"
+        )
 
     def test_late_cancellation_reports_existing_decision(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)

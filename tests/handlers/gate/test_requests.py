@@ -129,7 +129,7 @@ class TestFindings:
 
     def test_id_selects_the_account_of_the_role(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         other = {"roleArn": "arn:aws:iam::999999999999:role/reader"}
-        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": other}))
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"999999999999/us-east-1/Shop": other}))
         with pytest.raises(UsageError, match="no stack that allows reverts"):
             gate.plan(findings=[get_id("Orders")])
         with pytest.raises(DriftwardenError):
@@ -282,8 +282,9 @@ class TestCommands:
         drifted_gate.states.end(f"{RUN}:{past['name']}", "SUCCEEDED")
         drifted_gate.states.start(f"{RUN}:forged", {"review": 1})
         assert invoke("revert", "list").out.splitlines()[::2] == [
-            f"{waiting['planId'][:12]}  open until 2025-01-31T09:15:00Z  Shop (us-east-1): 1 finding",
-            f"{past['planId'][:12]}  expired  Shop (us-east-1): all drift, with removals",
+            f"{waiting['planId'][:12]}  open until 2025-01-31T09:15:00Z  Shop (123456789012 us-east-1): "
+            "1 finding",
+            f"{past['planId'][:12]}  expired  Shop (123456789012 us-east-1): all drift, with removals",
         ]
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import boto3
 import pytest
 
 from tests.support.step_functions import ACCOUNT
@@ -73,7 +74,10 @@ def test_plan_and_verify_do_not_assume_writer_role(writer: Any) -> None:
 
 
 def test_cross_account_session_is_scoped(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"roleArn": CROSS_ACCOUNT_ROLE}}))
+    reader = CROSS_ACCOUNT_ROLE.replace("reverter", "reader")
+    table = {"roleArn": reader, "revertRoleArn": CROSS_ACCOUNT_ROLE, "stateBucket": "state"}
+    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({f"{ACCOUNT}/us-east-1/Shop": table}))
+    boto3.client("iam").create_role(RoleName="reverter", AssumeRolePolicyDocument="{}")
     gate.drift()
     plan = gate.approved("Orders")
     gate.calls.recorded.clear()

@@ -42,7 +42,7 @@ def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPa
 
 def test_later_scan_confirms_the_revert(gate: Any, scan: Any) -> None:
     assert approve_and_execute(gate) == UNCONFIRMED
-    assert "INFO [revert] Shop us-east-1: applied, not yet confirmed" in {
+    assert "INFO [revert] Shop 123456789012 us-east-1: applied, not yet confirmed" in {
         alert["Subject"] for alert in gate.harness.alerts()
     }
     assert scan() == []
@@ -113,6 +113,6 @@ def test_request_and_outcome_give_the_follow_up_once(gate: Any, monkeypatch: pyt
     gate.drift()
     assert approve_and_execute(gate)["ending"] == "reverted"
     request, outcome = gate.harness.alerts()
-    assert outcome["Subject"] == "WARNING [revert] Shop us-east-1: reverted, 1 step to take"
+    assert outcome["Subject"] == "WARNING [revert] Shop 123456789012 us-east-1: reverted, 1 step to take"
     step = "restart the consumers: aws restart --region us-east-1"
     assert request["Message"].count(step) == outcome["Message"].count(step) == 1

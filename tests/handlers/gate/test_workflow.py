@@ -92,7 +92,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert gate.verify(plan) == {"inSync": 2}
     assert gate.notify(plan)["ending"] == "reverted"
     (notification,) = gate.harness.alerts()
-    assert notification["Subject"] == "INFO [revert] Shop us-east-1: reverted"
+    assert notification["Subject"] == "INFO [revert] Shop 123456789012 us-east-1: reverted"
 
 
 def test_request_for_one_finding_touches_no_other_resource(gate: Any) -> None:

@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.remediation.approval import keys
 from driftwarden.remediation.approval.documents import (
@@ -116,7 +116,7 @@ class AuditStore:
     def get_editors(self, plan: PlanContent) -> dict[str, str]:
         """Return who made each open edit, by finding id. Scanners write this, so it is only for display."""
         try:
-            history = load_history(self._bucket, StackId.from_ref(plan.ref, plan.account)).history
+            history = load_history(self._bucket, plan.stack_id).history
         except PublishError:
             # This must not hold up a request.
             return {}

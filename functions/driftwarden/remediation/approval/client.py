@@ -54,6 +54,7 @@ class RequestSummary(ExtensibleModel):
 
     plan_id: str
     number: int
+    account: str = ""
     stack: str
     region: str
     source: SourceKind = SourceKind.CDKD
@@ -122,7 +123,7 @@ class ApprovalClient:
         """Start the `revert` state machine and wait for the plan.
 
         Args:
-            selection: `findings`, or `stack` and `region` with the optional `source` and `removals`.
+            selection: `findings`, or `stack` and `region` with the optional `account`, `source`, `removals`.
             reason: Justification, shown to approvers and stored in the audit record.
 
         Returns:
@@ -187,6 +188,7 @@ class ApprovalClient:
             names = ("planId", "number", "stack", "region", "source", "requestedBy", "reason")
             summary = RequestSummary(
                 **{name: given[name] for name in names},
+                account=given.get("account", ""),
                 scope=get_scope(given),
                 requested_at=format_timestamp(started),
                 expires_at=format_timestamp(started + timedelta(seconds=seconds)) if seconds else "",

@@ -13,7 +13,7 @@ from typing import Any, Final, Literal, TypeAlias
 from pydantic import Field
 
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.remediation.plan_models import PlanContent, PlannedChange, RevertStatus
 from driftwarden.remediation.remaining import RemainingDrift
@@ -44,11 +44,10 @@ class PlanDocument(_GateDocument):
     plan: PlanContent
 
 
-class _RunDocument(_GateDocument):
-    """Base class for documents about one run of a plan. `number` counts the plan's runs from 1."""
+class _StackDocument(_GateDocument):
+    """Base class for documents about one stack. `account` is empty if version 0.2.0 started the run."""
 
-    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
-    number: int = Field(ge=1)
+    account: str = ""
     stack: str
     region: str
     source: SourceKind = SourceKind.CDKD
@@ -57,6 +56,18 @@ class _RunDocument(_GateDocument):
     def ref(self) -> StackRef:
         """The stack's name and region."""
         return StackRef(self.stack, self.region, self.source)
+
+    @property
+    def stack_id(self) -> StackId:
+        """The stack with its account."""
+        return StackId.from_ref(self.ref, self.account)
+
+
+class _RunDocument(_StackDocument):
+    """Base class for documents about one run of a plan. `number` counts the plan's runs from 1."""
+
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
+    number: int = Field(ge=1)
 
 
 class ApprovalRequest(_RunDocument):
@@ -169,16 +180,13 @@ class RunStatus(StrEnum):
     FAILED = "failed"
 
 
-class RunOutcome(_GateDocument):
+class RunOutcome(_StackDocument):
     """A run's final status, decision and results, stored under `outcomes/{stack}/{region}/`.
 
     `plan_id` and `number` are null if the request failed before a plan was created.
     """
 
     ending: RunStatus
-    stack: str
-    region: str
-    source: SourceKind = SourceKind.CDKD
     plan_id: str | None
     number: int | None
     execution: str
@@ -199,11 +207,6 @@ class RunOutcome(_GateDocument):
     def follow_ups(self) -> list[str]:
         """The distinct follow-up steps of all results."""
         return sorted({step for result in self.results for step in result.follow_ups})
-
-    @property
-    def ref(self) -> StackRef:
-        """The stack's name and region."""
-        return StackRef(self.stack, self.region, self.source)
 
 
 DOCUMENT_MODELS: Final[dict[str, type[VersionedModel]]] = {

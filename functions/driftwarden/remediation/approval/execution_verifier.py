@@ -213,7 +213,7 @@ def _build_expected_input(
     return {
         **{name: plan.get(name) for name in ("planId", "number", "source", "requestedBy", "review")},
         **{name: request_input.get(name) for name in ("stack", "region", "reason")},
-        **{name: plan[name] for name in ("stack", "region") if name in plan},
+        **{name: plan[name] for name in ("account", "stack", "region") if name in plan},
         "request": request,
         "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request,
     }

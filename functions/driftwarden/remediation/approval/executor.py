@@ -259,6 +259,7 @@ class _ResultRecorder:
             schema_version=SCHEMA_VERSION,
             plan_id=self.decision.plan_id,
             number=self.decision.number,
+            account=self.decision.account,
             stack=self.decision.stack,
             region=self.decision.region,
             source=self.decision.source,

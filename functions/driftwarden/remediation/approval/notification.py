@@ -10,7 +10,7 @@ from typing import Any, Final
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackRef
+from driftwarden.core.model import StackId
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
 from driftwarden.remediation.approval.console_links import build_execution_url, build_state_machine_url
 from driftwarden.remediation.approval.documents import (
@@ -29,6 +29,7 @@ from driftwarden.remediation.approval.notification_fields import (
     build_plan_entries,
     build_remaining_entry,
     build_result_entry,
+    build_stack_fields,
     count_by_kind,
     count_omitted,
     format_count,
@@ -166,12 +167,12 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
 
 
 def build_waiting_notification(
-    ref: StackRef, plan_id: str, number: int, execution: str, reason: str
+    stack: StackId, plan_id: str, number: int, execution: str, reason: str
 ) -> Alert:
     """Build the notification that an approved revert is waiting for the stack lock.
 
     Args:
-        ref: The locked stack.
+        stack: The locked stack.
         plan_id: Id of the approved plan.
         number: The plan's run number.
         execution: ARN of the Step Functions execution.
@@ -182,8 +183,7 @@ def build_waiting_notification(
         "kind": WAITING_KIND,
         "planId": plan_id,
         "number": number,
-        "stack": shorten(ref.name, MAX_NAME_LENGTH),
-        "region": shorten(ref.region, MAX_NAME_LENGTH),
+        **build_stack_fields(stack),
         "reason": shorten(reason, MAX_TEXT_LENGTH),
         "execution": execution,
         "watch": build_execution_url(execution),
@@ -217,7 +217,8 @@ def count_hidden_warnings(notification: Alert) -> int:
 def _build_stack_notification(
     payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], level: str, summary: str
 ) -> Alert:
-    head, tail = f"{level.upper()} [revert] ", f" {payload['region']}: {summary}"
+    location = f"{payload['account']} {payload['region']}".lstrip()
+    head, tail = f"{level.upper()} [revert] ", f" {location}: {summary}"
     max_length = MAX_SUBJECT_LENGTH - len(head) - len(tail)
     stack = (
         payload["stack"]
@@ -230,12 +231,12 @@ def _build_stack_notification(
 def _build_notification(
     payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], subject: str
 ) -> Alert:
-    attributes = {"stack": payload["stack"], "region": payload["region"], "kind": payload["kind"]}
+    names = ("account", "stack", "region", "kind", "planId")
     return GateNotification(
         subject=subject[:MAX_SUBJECT_LENGTH].encode("ascii", "replace").decode(),
         text=render_text(payload),
         json=dumps(payload).decode(),
-        attributes=attributes | ({"planId": payload["planId"]} if payload["planId"] else {}),
+        attributes={name: payload[name] for name in names if payload.get(name)},
     )
 
 
@@ -249,10 +250,7 @@ def _build_request_header(
         "schemaVersion": SCHEMA_VERSION,
         "planId": plan.plan_id,
         "number": approval.number,
-        "stack": shorten(content.stack, MAX_NAME_LENGTH),
-        "region": shorten(content.region, MAX_NAME_LENGTH),
-        "source": content.source.value,
-        "account": content.account,
+        **build_stack_fields(content.stack_id),
         "requestedBy": truncate_optional(approval.requested_by),
         "reason": shorten(approval.reason, MAX_TEXT_LENGTH),
         "requestedAt": approval.requested_at,
@@ -280,7 +278,7 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
         return None
     scope = outcome.scope or {}
     if "findings" not in scope:
-        scope = {"stack": outcome.stack, "region": outcome.region, "source": outcome.source.value, **scope}
+        scope = {**build_stack_fields(outcome.stack_id), "stack": outcome.stack, **scope}
     elif outcome.verification:
         scope = {"findings": [e.id for e in outcome.verification.still_drifted if e.id in scope["findings"]]}
     execution_input = {**scope, "reason": outcome.reason or "retry"}
@@ -303,8 +301,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
         "kind": outcome.ending.value,
         "planId": outcome.plan_id,
         "number": outcome.number,
-        "stack": shorten(outcome.stack, MAX_NAME_LENGTH),
-        "region": shorten(outcome.region, MAX_NAME_LENGTH),
+        **build_stack_fields(outcome.stack_id),
         "requestedBy": truncate_optional(outcome.requested_by),
         "reason": shorten(outcome.reason, MAX_TEXT_LENGTH),
         "requester": truncate_optional(outcome.requester),
@@ -331,7 +328,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
             for entry in unverified[:limit]
         ],
         "stillDrifted": [build_remaining_entry(entry) for entry in remaining[:limit]],
-        "nestedStacks": [build_nested_input(name, outcome.region) for name in nested[:limit]],
+        "nestedStacks": [build_nested_input(name, outcome.stack_id) for name in nested[:limit]],
         "followUps": [shorten(step, 2 * MAX_TEXT_LENGTH) for step in outcome.follow_ups[:limit]],
         "notCompared": len(verification.not_compared) if verification else 0,
         "omitted": count_omitted(

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH, ResourceResult
 from driftwarden.remediation.plan_models import (
     PlanContent,
@@ -117,9 +118,19 @@ def build_remaining_entry(drift: RemainingDrift) -> dict[str, str]:
     return {name: shorten(text, MAX_TEXT_LENGTH) for name, text in known.items()}
 
 
-def build_nested_input(stack: str, region: str) -> dict[str, str]:
+def build_stack_fields(stack: StackId) -> dict[str, str]:
+    """Build the fields that name a stack in a notification or in a `revert` input."""
+    return {
+        "account": stack.account,
+        "stack": shorten(stack.name, MAX_NAME_LENGTH),
+        "region": shorten(stack.region, MAX_NAME_LENGTH),
+        "source": stack.source.value,
+    }
+
+
+def build_nested_input(name: str, parent: StackId) -> dict[str, str]:
     """Build the `revert` input to paste for a nested stack."""
-    return {"stack": stack, "region": region, "reason": "Revert the drift in a nested stack"}
+    return build_stack_fields(parent) | {"stack": name, "reason": "Revert the drift in a nested stack"}
 
 
 def build_decision_inputs(plan_id: str) -> dict[str, Any]:

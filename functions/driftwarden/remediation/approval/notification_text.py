@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.remediation.approval.notification_fields import build_nested_input, format_count
 from driftwarden.remediation.remaining import RemainingDrift
 from driftwarden.reports.display import format_id
@@ -110,13 +111,13 @@ def render_cause(outcome: dict[str, Any], uri: str) -> str:
         worst = RemainingDrift.model_validate(remaining[0])
         summary += f". {len(remaining):,} still drifted, most severe: {worst.description}"
     if nested := (outcome["verification"] or {}).get("nestedStacks"):
-        summary += f". {render_nested_advice(nested, outcome['region'])}"
+        summary += f". {render_nested_advice(nested, _get_stack(outcome))}"
     return f"{summary}. Details: {uri}"
 
 
-def render_nested_advice(names: list[str], region: str) -> str:
+def render_nested_advice(names: list[str], parent: StackId) -> str:
     """Render one line with the `revert` inputs for nested stacks that need their own request."""
-    inputs = [json.dumps(build_nested_input(name, region)) for name in names[:_MAX_NESTED_INPUTS]]
+    inputs = [json.dumps(build_nested_input(name, parent)) for name in names[:_MAX_NESTED_INPUTS]]
     more = f" and {len(names) - len(inputs):,} more" if len(names) > len(inputs) else ""
     return f"{_NESTED_ADVICE} {' '.join(inputs)}{more}"
 
@@ -125,8 +126,7 @@ def render_waiting_text(payload: dict[str, Any]) -> str:
     """Render a lock-wait notification's JSON payload as plain text."""
     return "\n".join(
         (
-            f"The approved revert of stack {payload['stack']} in {payload['region']} is waiting: "
-            f"{payload['reason']}",
+            f"The approved revert of stack {_get_stack(payload).description} is waiting: {payload['reason']}",
             "",
             "It resumes automatically if the lock is released within an hour, and fails otherwise. "
             "No action is needed.",
@@ -148,6 +148,10 @@ def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
             "  - Find out in CloudTrail who invoked the function, or who wrote to the reports bucket.",
         )
     )
+
+
+def _get_stack(fields: dict[str, Any]) -> StackId:
+    return StackId(fields["account"], fields["region"], fields["stack"], SourceKind(fields["source"]))
 
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
@@ -190,7 +194,7 @@ def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
 
 
 def _render_status(payload: dict[str, Any]) -> Iterator[str]:
-    yield f"Stack {payload['stack']} in {payload['region']}: {_STATUS_MESSAGES[payload['kind']]}"
+    yield f"Stack {_get_stack(payload).description}: {_STATUS_MESSAGES[payload['kind']]}"
     yield ""
     if payload["error"]:
         yield from (payload["error"], "")

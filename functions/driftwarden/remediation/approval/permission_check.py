@@ -16,11 +16,7 @@ from driftwarden.remediation.approval.pass_role import list_service_principals
 from driftwarden.remediation.permissions import list_default_types
 from driftwarden.remediation.required_access import Access, list_possible_access, list_required_access
 from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.write_permissions import (
-    PASS_ROLE,
-    is_read_action,
-    list_revert_role_actions,
-)
+from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -33,7 +29,6 @@ class RevertGrants:
         resource_digests: `digest_physical_id` of each resource in `state_file`.
         pass_roles: ARNs or names of the roles that may be passed.
         pass_roles_to: Service principals that roles may be passed to.
-        reads_all_types: Whether the role also has the default read policies, as in a member account.
     """
 
     extra_actions: tuple[str, ...] = ()
@@ -41,7 +36,6 @@ class RevertGrants:
     resource_digests: tuple[str, ...] = ()
     pass_roles: tuple[str, ...] = ()
     pass_roles_to: tuple[str, ...] = ()
-    reads_all_types: bool = False
 
     @cached_property
     def actions(self) -> frozenset[str]:
@@ -56,8 +50,7 @@ class RevertGrants:
 
     def find_missing(self, actions: set[str]) -> set[str]:
         """Return those of `actions` that are not allowed."""
-        missing = {action for action in actions if action.lower() not in self.actions}
-        return {action for action in missing if not (self.reads_all_types and is_read_action(action))}
+        return {action for action in actions if action.lower() not in self.actions}
 
 
 def digest_physical_id(physical_id: str) -> str:

@@ -54,7 +54,8 @@ def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
     for request in requests:
         deadline = f" until {request.expires_at}" if request.status == "open" and request.expires_at else ""
         scope = f": {format_scope(request.scope)}" if request.scope else ""
-        stack = escape_controls(f"{request.stack} ({request.region})")
+        location = f"{request.account} {request.region}".lstrip()
+        stack = escape_controls(f"{request.stack} ({location})")
         yield f"{request.plan_id[:SHORT_ID_LENGTH]}  {request.status}{deadline}  {stack}{scope}"
         yield escape_controls(
             f"    {request.requested_at} by {request.requested_by or 'not stated'}: {request.reason}"
@@ -96,7 +97,7 @@ def _render_outcome(outcome: RunOutcome) -> Iterator[str]:
         yield "Still drifted:"
         yield from (f"  {entry.description}{format_id(entry.id)}" for entry in verification.still_drifted)
     if verification and verification.nested_stacks:
-        yield render_nested_advice(verification.nested_stacks, verification.region)
+        yield render_nested_advice(verification.nested_stacks, verification.stack_id)
 
 
 def _format_change(change: PlannedChange) -> str:

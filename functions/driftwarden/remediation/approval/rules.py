@@ -121,6 +121,7 @@ def build_decision(
         schema_version=SCHEMA_VERSION,
         plan_id=approval.plan_id,
         number=approval.number,
+        account=approval.account,
         stack=approval.stack,
         region=approval.region,
         source=approval.source,

@@ -8,8 +8,10 @@ from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.model import Properties, ResourceState, StackRef
+from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
+from driftwarden.fleet.reverts import is_role_missing
 from driftwarden.remediation.approval.permission_check import RevertGrants, check_access
 from driftwarden.remediation.approval.resource_arns import ArnScope
 from driftwarden.remediation.approval.session_policy import build_removal_policy, build_session_policy
@@ -22,7 +24,9 @@ from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
-from driftwarden.state.keys import DEFAULT_PREFIX
+from driftwarden.state.bucket import find_bucket
+from driftwarden.state.control import ControlStore
+from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.source import StackSource
 
@@ -31,39 +35,31 @@ _TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StackRevertSettings:
-    """One stack's revert configuration. `role_arn` is the role to assume in another account."""
-
-    state_bucket: str | None = None
-    state_prefix: str = DEFAULT_PREFIX
-    control_bucket: str | None = None
-    role_arn: str | None = None
-    undeclared: UndeclaredMode = "drift"
-    writer_arn: str | None = None
-    """Role in this account that is assumed once per resource to write. `role_arn` takes precedence."""
-    grants: RevertGrants = field(default_factory=RevertGrants)
-    """What that role is allowed to do."""
-
-    @property
-    def access_check(self) -> AccessCheck | None:
-        """The check of a dry run against that role, or None if there is no such role."""
-        grants = replace(self.grants, reads_all_types=bool(self.role_arn))
-        return partial(check_access, grants) if self.role_arn or self.writer_arn else None
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class RevertibleStack:
     """A stack that allows reverts, bound to one invocation's redactor."""
 
     ref: StackRef
-    settings: StackRevertSettings
+    state_bucket: str | None
+    state_prefix: str
+    control_bucket: str | None
+    reader_arn: str | None
+    """Role that reads the stack. Without one, the function's own role reads and locks it."""
+    writer_arn: str | None
+    """Role that is assumed once per resource to write."""
+    grants: RevertGrants
+    """What that role is allowed to do."""
+    undeclared: UndeclaredMode
     redactor: Redactor
     compare_snapshot: SnapshotComparer | None = None
     timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
+    @property
+    def _access_check(self) -> AccessCheck | None:
+        return partial(check_access, self.grants) if self.writer_arn else None
+
     def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
         """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
-        return plan_stack(scan or self.scan(), self.settings.access_check)
+        return plan_stack(scan or self.scan(), self._access_check)
 
     def scan(self) -> StackScanDetails:
         """Scan the stack with the deployed scanner's settings.
@@ -91,14 +87,14 @@ class RevertibleStack:
     def create_reverter(self) -> Reverter:
         """Create the reverter that applies a plan to the stack's resources."""
         clients = self._get_clients()
-        store = self._create_store(clients)
+        store = self._create_locking_store(clients)
         return Reverter(
             store=store,
             clients=clients,
             redactor=self.redactor,
             settings=self._build_scan_settings(store),
             timeouts=self.timeouts,
-            check_access=self.settings.access_check,
+            check_access=self._access_check,
             get_write_clients=self._create_scoped_client_factory(clients.account_id),
             get_removal_clients=self._create_removal_clients,
         )
@@ -106,7 +102,7 @@ class RevertibleStack:
     def _create_removal_clients(
         self, parent: ResourceState, actions: Sequence[str], arns: Sequence[str]
     ) -> Clients:
-        role = self.settings.role_arn or self.settings.writer_arn
+        role = self.writer_arn
         if role is None:
             return self._get_clients()
         return Clients(
@@ -120,15 +116,13 @@ class RevertibleStack:
         self, account: str
     ) -> Callable[[ResourceState, Properties], Clients] | None:
         """Return a factory of clients that may update only one resource, or None without a role."""
-        role = self.settings.role_arn or self.settings.writer_arn
+        role = self.writer_arn
         if role is None:
             return None
         scope = ArnScope(partition=role.split(":")[1], region=self.ref.region, account=account)
 
         def create_scoped_clients(record: ResourceState, live: Properties) -> Clients:
-            policy = build_session_policy(
-                replace(record, observed=live), scope, self.settings.grants.extra_actions
-            )
+            policy = build_session_policy(replace(record, observed=live), scope, self.grants.extra_actions)
             return Clients(
                 region=self.ref.region,
                 role_arn=role,
@@ -142,28 +136,46 @@ class RevertibleStack:
         """Check the stack's status. Raises like `StackSource.check_writable`."""
         self.open_store().check_writable(self.ref)
 
+    def check_writer_exists(self) -> None:
+        """Raise GateError if the stack's account has no revert role."""
+        role = self.writer_arn
+        if role and self.reader_arn and is_role_missing(self._get_clients(), role.rpartition("/")[2]):
+            raise GateError(
+                f"The account of stack {self.ref.name} does not allow reverts: it has no role {role}. Deploy "
+                "the member template there with AllowReverts=yes, or use `driftwarden drift --revert`."
+            )
+
     def check_unlocked(self) -> None:
         """Check that the stack lock is free by acquiring and releasing it.
 
         Raises:
             LockHeld: A deployment or an earlier revert attempt holds the lock.
         """
-        with self.open_store().lock(self.ref, LockOperation.REVERT):
+        with self._create_locking_store(self._get_clients()).lock(self.ref, LockOperation.REVERT):
             pass
 
     def _get_clients(self) -> Clients:
-        region, role = self.ref.region, self.settings.role_arn
-        if role is None:
-            return get_default_clients(region)
-        return Clients(region=region, role_arn=role, session_name=build_session_name("gate", self.ref.name))
+        return self._assume(self.reader_arn) if self.reader_arn else get_default_clients(self.ref.region)
+
+    def _assume(self, role: str) -> Clients:
+        session_name = build_session_name("gate", self.ref.name)
+        return Clients(region=self.ref.region, role_arn=role, session_name=session_name)
+
+    def _create_locking_store(self, clients: Clients) -> StackSource:
+        """Return a store that can lock. A reader role cannot write to cdkd's state bucket."""
+        store = self._create_store(clients)
+        if self.reader_arn and self.writer_arn and self.ref.source == SourceKind.CDKD:
+            bucket = find_bucket(self._assume(self.writer_arn), self.state_bucket)
+            store.control = ControlStore(lambda: bucket, StateKeys(self.state_prefix))
+        return store
 
     def _create_store(self, clients: Clients) -> StackSource:
         return open_source(
             self.ref.source,
             clients,
-            state_bucket=self.settings.state_bucket,
-            state_prefix=self.settings.state_prefix,
-            control_bucket=self.settings.control_bucket,
+            state_bucket=self.state_bucket,
+            state_prefix=self.state_prefix,
+            control_bucket=self.control_bucket,
             control_clients=get_default_clients(),
             ownership=OwnershipOptions(timeout=FUNCTION_TIMEOUT),
         )
@@ -171,7 +183,7 @@ class RevertibleStack:
     def _build_scan_settings(self, store: StackSource) -> ScanSettings:
         """Use the scanner's settings, so that ignored drift is not reverted."""
         return ScanSettings(
-            undeclared=self.settings.undeclared,
+            undeclared=self.undeclared,
             strict=True,
             compare_snapshot=self.compare_snapshot,
             ignore=store.load_ignore_rules(),

@@ -1,0 +1,54 @@
+"""Checks on reverts of discovered stacks that the approval gate and the fleet scanner share."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.core.errors import GateError
+from driftwarden.core.model import StackRef
+from driftwarden.fleet.deployment import has_own_name
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+
+REVERT_ROLE_NAME: Final = "driftwarden-reverter"
+"""Name of the revert role in the member account template."""
+
+
+def is_protected(ref: StackRef, deployment: str) -> bool:
+    """Return whether no fleet may revert the stack, whatever its patterns select."""
+    return ref.is_centrally_managed or has_own_name(ref, deployment)
+
+
+def is_role_missing(clients: Clients, name: str = REVERT_ROLE_NAME) -> bool:
+    """Return whether iam:GetRole shows that the account of `clients` has no such role.
+
+    A failed request gives False, because a custom reader role may lack this action. A revert then fails when
+    the executor assumes the role.
+    """
+    try:
+        clients.retrying_client("iam").get_role(RoleName=name)
+    except AWS_ERRORS as error:
+        return get_error_code(error) == "NoSuchEntity"
+    return False
+
+
+def list_parents(clients: Clients, account: str) -> set[str]:
+    """Return the ids of the units and the root above an account; none if it is not in the organization.
+
+    Raises:
+        GateError: organizations:ListParents failed.
+    """
+    parents, child = set[str](), account
+    try:
+        while not child.startswith("r-"):
+            child = clients.retrying_client("organizations").list_parents(ChildId=child)["Parents"][0]["Id"]
+            parents.add(child)
+    except AWS_ERRORS as error:
+        if get_error_code(error) == "ChildNotFoundException":
+            return set()
+        raise GateError(
+            f"Could not look up the units of account {account} ({format_aws_error(error)}). "
+            "The deployment's account must be allowed to call organizations:ListParents."
+        ) from error
+    return parents

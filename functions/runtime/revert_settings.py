@@ -1,0 +1,219 @@
+"""Which stacks allow reverts, according to the function's deployed configuration.
+
+Nothing that a scanner can write decides that. The keys of stored reports only help to find the stack that a
+request means.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from functools import cached_property
+from typing import Final
+
+from pydantic import BaseModel, ConfigDict, Field, Json
+from pydantic.alias_generators import to_camel
+
+from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.errors import GateError, UsageError
+from driftwarden.core.finding_ids import find_stack
+from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.fleet.organization import READER_ROLE_NAME
+from driftwarden.fleet.reverts import REVERT_ROLE_NAME, is_protected, list_parents
+from driftwarden.fleet.sources import FleetDefinition
+from driftwarden.remediation.approval.permission_check import RevertGrants
+from driftwarden.remediation.approval.stack_settings import RevertibleStack
+from driftwarden.reports.storage.keys import LATEST, parse_stack_key
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.resources.spec.partition import get_partition
+from driftwarden.scan.snapshots.reader import SnapshotReader
+from driftwarden.state.keys import DEFAULT_PREFIX
+from runtime.function import FunctionEnvironment, logger, redactor
+from runtime.nested_stacks import list_descendants
+from runtime.settings_layer import read_settings_layer
+
+_STACK_PATTERN: Final = re.compile(r"\d{12}/[a-z]{2,4}(-[a-z]+)+-\d{1,2}/[^/:]+")
+"""A request or a forged key must not turn into another role, endpoint or stack, as a stack ARN would."""
+
+
+class _Table(BaseModel):
+    """A `[[stacks]]` or `[[fleets]]` table. An omitted location or mode is the function's own setting."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
+
+    fleet: FleetDefinition | None = None
+    revert: bool = True
+    state_bucket: str | None = None
+    state_prefix: str | None = None
+    role_arn: str | None = None
+    revert_role_arn: str | None = None
+    undeclared: UndeclaredMode | None = None
+    grants: RevertGrants = RevertGrants()
+    chat: bool = False
+
+
+class RevertEnvironment(FunctionEnvironment):
+    """The environment variables that select the revertible stacks and their roles.
+
+    `tables` has the listed stacks by `{region}/{qualified name}`, with `{account}/` before it for another
+    account. The fleets follow by name, in the order of their precedence.
+    """
+
+    reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
+    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
+    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
+    state_bucket: str | None = Field(alias="STATE_BUCKET", default=None)
+    state_prefix: str = Field(alias="STATE_PREFIX", default=DEFAULT_PREFIX)
+    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
+    undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
+    writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
+    fleet_reader_arn: str | None = Field(alias="FLEET_READER_ARN", default=None)
+    fleet_writer_arn: str | None = Field(alias="FLEET_WRITER_ARN", default=None)
+    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
+    tables: Json[dict[str, _Table]] = Field(
+        alias="REVERTIBLE_STACKS", default_factory=read_settings_layer, validate_default=True
+    )
+
+    @cached_property
+    def clients(self) -> Clients:
+        """Clients with the function's own role."""
+        return get_default_clients()
+
+    @cached_property
+    def bucket(self) -> ReportBucket:
+        """The reports bucket."""
+        return ReportBucket(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
+
+    def get_revertible_stack(self, stack: StackId) -> RevertibleStack:
+        """Return the stack with the settings of the table that selects it.
+
+        Raises:
+            GateError: Reverts are not enabled for the stack, or its account could not be looked up.
+        """
+        tables = self._find_tables(stack)
+        if any(table.fleet for table in tables) and is_protected(stack.ref, self.deployment):
+            raise GateError(
+                f"Stack {stack.description} is protected. A fleet never reverts the stacks of Driftwarden, "
+                "the CDK toolkit, StackSets or Service Catalog."
+            )
+        candidates = [self._create_stack(stack.ref, table) for table in tables if table.revert]
+        if not candidates:
+            raise GateError(
+                f"Stack {stack.description} does not allow reverts here. Set revert = true for it or its "
+                "fleet in infra/watched-stacks.toml and run `make deploy`, or correct the request."
+            )
+        # Fleets with different state buckets can select the same name.
+        recorded = (found for found in candidates[:-1] if stack.ref in found.open_store().list_stacks())
+        return next(recorded, candidates[-1])
+
+    def _create_stack(self, ref: StackRef, table: _Table) -> RevertibleStack:
+        # The function's state bucket is that of the listed stacks in this account.
+        own_bucket = None if table.role_arn or table.fleet else self.state_bucket
+        snapshots = SnapshotReader(bucket=self.bucket, warn=logger.warning, key_clients=self.clients)
+        return RevertibleStack(
+            ref=ref,
+            state_bucket=table.state_bucket or own_bucket,
+            state_prefix=table.state_prefix or self.state_prefix,
+            control_bucket=self.control_bucket,
+            reader_arn=table.role_arn,
+            writer_arn=table.revert_role_arn if table.role_arn else self.writer_arn,
+            undeclared=table.undeclared or self.undeclared,
+            grants=table.grants,
+            redactor=redactor,
+            compare_snapshot=snapshots.compare,
+        )
+
+    def get_chat_topic(self, stack: StackId) -> str | None:
+        """Return the ARN of the chat topic if the stack's messages go there."""
+        uses_chat = self.chat_topic_arn and any(table.chat for table in self._find_tables(stack))
+        return self.chat_topic_arn if uses_chat else None
+
+    def find_stack_by_name(self, name: str, region: str, source: SourceKind | None, account: str) -> StackId:
+        """Return the stack that a request means. Without `account`, a listed stack takes precedence.
+
+        Raises:
+            UsageError: Several stacks match.
+        """
+        refs = [StackRef(name, region, kind) for kind in SourceKind if source in (None, kind)]
+        accounts = {account} if account else {stack.account for stack in self._listed}
+        candidates = [StackId.from_ref(ref, number) for number in accounts for ref in refs]
+        matches = [stack for stack in candidates if (table := self._find_listed(stack)) and table.revert]
+        if not matches and not (account and source):
+            matches = [s for s in self._list_scanned() if s.ref in refs and account in ("", s.account)]
+        if len(matches) > 1:
+            names = ", ".join(f"{stack.source} in account {stack.account}" for stack in sorted(matches)[:10])
+            raise UsageError(
+                f"{len(matches)} stacks are named {name} in {region}: {names}. "
+                "Set `account` and `source` (ACCOUNT/STACK and --source in the CLI), or request a finding id."
+            )
+        return matches[0] if matches else StackId.from_ref(refs[0], account or self.clients.account_id)
+
+    def find_stack_by_findings(self, ids: list[str]) -> StackId:
+        """Return the stack whose name hashes to the ids. Raises UsageError unless exactly one does."""
+
+        def list_nested(parent: StackId) -> list[StackId]:
+            refs = list_descendants(self.get_revertible_stack(parent).open_store(), parent.ref)
+            return [StackId.from_ref(ref, parent.account) for ref in refs]
+
+        listed = (stack for stack, table in self._listed.items() if table.revert)
+        if stack := find_stack(ids, listed, list_nested) or find_stack(ids, self._list_scanned()):
+            return stack
+        raise UsageError(
+            f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id and the "
+            "deployment, or set revert = true for the stack or its fleet in infra/watched-stacks.toml."
+        )
+
+    @cached_property
+    def _listed(self) -> dict[StackId, _Table]:
+        def parse(key: str) -> StackId:
+            account, region, name = f"{self.clients.account_id}/{key}".split("/")[-3:]
+            return StackId.from_ref(StackRef.from_qualified_name(name, region), account)
+
+        return {parse(key): table for key, table in self.tables.items() if not table.fleet}
+
+    def _list_scanned(self) -> list[StackId]:
+        """Return the stacks that have a report, if a fleet allows reverts. Scanners can add to this list."""
+        if not any(table.fleet and table.revert for table in self.tables.values()):
+            return []
+        keys = (entry["Key"] for entry in self.bucket.list_objects(LATEST))
+        return [stack for key in keys if (stack := parse_stack_key(key, LATEST))]
+
+    def _find_listed(self, stack: StackId) -> _Table | None:
+        lineage = (replace(stack, name=name) for name in stack.ref.lineage)
+        return next((self._listed[member] for member in lineage if member in self._listed), None)
+
+    def _find_tables(self, stack: StackId) -> list[_Table]:
+        """Return the table of the stack or its nearest listed ancestor, or its first fleet per bucket."""
+        is_canonical = StackRef.from_qualified_name(stack.qualified_name, stack.region) == stack.ref
+        if not (is_canonical and _STACK_PATTERN.fullmatch(f"{stack.account}/{stack.region}/{stack.name}")):
+            return []
+        if listed := self._find_listed(stack):
+            return [listed]
+        tables: dict[object, _Table | None] = {}
+        for table in self.tables.values():
+            state = (
+                table.state_bucket or f"cdkd-state-{stack.account}",
+                table.state_prefix or self.state_prefix,
+            )
+            location = state if stack.source == SourceKind.CDKD else None
+            if table.fleet and table.fleet.selects(stack.ref) and not tables.get(location):
+                tables[location] = self._apply_to_account(table, table.fleet, stack.account)
+        return [table for table in tables.values() if table]
+
+    def _apply_to_account(self, table: _Table, fleet: FleetDefinition, account: str) -> _Table | None:
+        """Return a fleet's table with its roles in an account, or None if it does not cover the account."""
+        roles = f"arn:{get_partition(self.clients.region)}:iam::{account}:role"
+        reader = next((arn for arn in fleet.role_arns if arn.split(":")[4] == account), None)
+        writer: str | None = f"{roles}/{REVERT_ROLE_NAME}"
+        revert = table.revert
+        if not fleet.is_remote and account == self.clients.account_id:
+            reader, writer = self.fleet_reader_arn, self.fleet_writer_arn
+        elif not reader:
+            parents = list_parents(self.clients, account) if fleet.organization_id else set()
+            if not parents.intersection(fleet.units or parents):
+                return None
+            reader = f"{roles}/{READER_ROLE_NAME}"
+            revert = revert and not parents.isdisjoint(fleet.revert_units)
+        return table.model_copy(update={"role_arn": reader, "revert_role_arn": writer, "revert": revert})

@@ -1,0 +1,45 @@
+"""Send change events to the deployment on the emulator."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime
+from typing import Any
+
+from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+
+
+def build_change_event(
+    source: str, name: str, parameters: dict[str, Any], account: str = ACCOUNT
+) -> dict[str, Any]:
+    """Build the EventBridge event of an API call that CloudTrail recorded."""
+    detail = {
+        "eventVersion": "1.11",
+        "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{account}:user/ann"},
+        "eventTime": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
+        "eventSource": f"{source}.amazonaws.com",
+        "eventName": name,
+        "awsRegion": REGION,
+        "requestParameters": parameters,
+        "readOnly": False,
+        "managementEvent": True,
+        "eventCategory": "Management",
+        "recipientAccountId": account,
+    }
+    return {
+        "id": "1",
+        "account": account,
+        "region": REGION,
+        "time": detail["eventTime"],
+        "resources": [],
+        "source": f"aws.{source}",
+        "detail-type": "AWS API Call via CloudTrail",
+        "detail": detail,
+    }
+
+
+def send_change_event(emulator: Emulator, event: dict[str, Any]) -> None:
+    """Send an event to the rule's target queue. Only AWS can put such an event on the bus."""
+    sqs = emulator.client("sqs")
+    url = sqs.get_queue_url(QueueName="Driftwarden-changes")["QueueUrl"]
+    sqs.send_message(QueueUrl=url, MessageBody=json.dumps(event))
