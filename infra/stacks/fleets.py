@@ -7,7 +7,6 @@ from functools import partial
 from typing import cast
 
 import aws_cdk as cdk
-from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_scheduler_targets as targets
 from aws_cdk import aws_stepfunctions as sfn
@@ -18,7 +17,6 @@ from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.reports.storage.keys import FLEETS, RUNS
-from infra.config.cron import compute_max_interval
 from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.config.reminders import build_reminder_environment
@@ -43,13 +41,6 @@ from infra.iam.scanner import (
     get_owner_topic_arns,
     get_queue_arn,
 )
-from infra.scanner.monitoring import (
-    compute_evaluation_periods,
-    create_alarm,
-    create_graph,
-    create_missed_scan_alarm,
-    create_search_expression,
-)
 from infra.scanner.scan_queue import ScanQueue
 from infra.scanner.schedule import (
     compute_scan_interval,
@@ -57,11 +48,12 @@ from infra.scanner.schedule import (
     create_scheduler_role,
     publish_scan_target,
 )
-from infra.shared.context import METRICS_NAMESPACE, FunctionResources
+from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
 from infra.stacks.base import DeploymentStack, add_code_assets
 from infra.stacks.fleet_definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps, build_fleet_definition
+from infra.stacks.fleet_monitoring import create_fleet_alarms, create_fleet_dashboard
 from infra.stacks.main import DriftwardenStack
 
 SCANNER_WRITE_PREFIXES = (
@@ -76,18 +68,6 @@ SCANNER_WRITE_PREFIXES = (
     "accounts",
 )
 """Reports bucket prefixes that the fleet scanner writes to."""
-
-
-SECONDS_PER_DAY = 86_400
-DASHBOARD_METRICS = {
-    "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
-    "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
-    "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
-    "Resources compared (%)": ("ComparedPercent",),
-    "Age of the oldest finding (hours)": ("OldestFindingHours",),
-    "Age of the oldest scan (hours)": ("OldestScanHours",),
-}
-"""Metric names by widget title. The fleet coordinator publishes them."""
 
 
 class FleetsStack(DeploymentStack):
@@ -154,7 +134,7 @@ class FleetInfrastructure(Construct):
         self._watched = _list_watched_buckets_and_accounts(config)
         for fleet in config.fleets:
             self._add_fleet(fleet)
-        self._create_dashboard()
+        create_fleet_dashboard(self)
 
     def _create_function(
         self, name: str, module: str, description: str, statements: Iterator[iam.PolicyStatement]
@@ -273,50 +253,7 @@ class FleetInfrastructure(Construct):
     def _add_fleet(self, fleet: ScheduledFleet) -> None:
         machine = self._create_state_machine(fleet)
         self._create_schedule(fleet, machine)
-        create_alarm(
-            self,
-            f"Failed-{fleet.name}",
-            metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
-            topic=self._shared.alarms,
-        )
-        evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
-        if evaluation:
-            description = f"of fleet {fleet.name} "
-            create_missed_scan_alarm(
-                self,
-                f"Silent-{fleet.name}",
-                machine.metric_succeeded(),
-                evaluation,
-                description,
-                self._shared.alarms,
-            )
-
-        create_alarm(
-            self,
-            f"Incomplete-{fleet.name}",
-            metric=cloudwatch.Metric(
-                namespace=METRICS_NAMESPACE,
-                metric_name="StacksNotScanned",
-                dimensions_map={"fleet": fleet.name},
-                statistic="Maximum",
-                period=cdk.Duration.minutes(5),
-            ),
-            description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
-            f"fleets/{fleet.name}/latest.html lists them with the reasons.",
-            topic=self._shared.alarms,
-        )
-
-    def _create_dashboard(self) -> None:
-        dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(30))
-        for title, names in DASHBOARD_METRICS.items():
-            metrics = [
-                create_search_expression(
-                    f'{{{METRICS_NAMESPACE},fleet}} MetricName="{name}"', "Maximum", SECONDS_PER_DAY
-                )
-                for name in names
-            ]
-            dashboard.add_widgets(create_graph(title, 12, *metrics))
+        create_fleet_alarms(self, fleet, machine, self._shared.alarms)
 
     def _create_state_machine(self, fleet: ScheduledFleet) -> sfn.StateMachine:
         name = f"{self._name}-{fleet.name}"

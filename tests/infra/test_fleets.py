@@ -17,7 +17,7 @@ from driftwarden.fleet.report import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
 from infra.config.models import load_config
 from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
-from infra.stacks.fleets import DASHBOARD_METRICS
+from infra.stacks.fleet_monitoring import DASHBOARD_METRICS
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions
 

@@ -1,0 +1,83 @@
+"""Alarms and the dashboard of the fleets."""
+
+from __future__ import annotations
+
+import aws_cdk as cdk
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_sns as sns
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from infra.config.cron import compute_max_interval
+from infra.config.models import ScheduledFleet
+from infra.scanner.monitoring import (
+    compute_evaluation_periods,
+    create_alarm,
+    create_graph,
+    create_missed_scan_alarm,
+    create_search_expression,
+)
+from infra.shared.context import METRICS_NAMESPACE
+
+SECONDS_PER_DAY = 86_400
+DASHBOARD_METRICS = {
+    "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
+    "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
+    "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
+    "Resources compared (%)": ("ComparedPercent",),
+    "Age of the oldest finding (hours)": ("OldestFindingHours",),
+    "Age of the oldest scan (hours)": ("OldestScanHours",),
+}
+"""Metric names by widget title. The fleet coordinator publishes them."""
+
+
+def create_fleet_alarms(
+    scope: Construct, fleet: ScheduledFleet, machine: sfn.StateMachine, topic: sns.ITopic
+) -> None:
+    """Create the alarms for failed runs, missed runs and unscanned stacks."""
+    create_alarm(
+        scope,
+        f"Failed-{fleet.name}",
+        metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
+        description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
+        topic=topic,
+    )
+    evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
+    if evaluation:
+        description = f"of fleet {fleet.name} "
+        create_missed_scan_alarm(
+            scope,
+            f"Silent-{fleet.name}",
+            machine.metric_succeeded(),
+            evaluation,
+            description,
+            topic,
+        )
+
+    create_alarm(
+        scope,
+        f"Incomplete-{fleet.name}",
+        metric=cloudwatch.Metric(
+            namespace=METRICS_NAMESPACE,
+            metric_name="StacksNotScanned",
+            dimensions_map={"fleet": fleet.name},
+            statistic="Maximum",
+            period=cdk.Duration.minutes(5),
+        ),
+        description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
+        f"fleets/{fleet.name}/latest.html lists them with the reasons.",
+        topic=topic,
+    )
+
+
+def create_fleet_dashboard(scope: Construct) -> None:
+    """Create one dashboard for all fleets."""
+    dashboard = cloudwatch.Dashboard(scope, "Dashboard", default_interval=cdk.Duration.days(30))
+    for title, names in DASHBOARD_METRICS.items():
+        metrics = [
+            create_search_expression(
+                f'{{{METRICS_NAMESPACE},fleet}} MetricName="{name}"', "Maximum", SECONDS_PER_DAY
+            )
+            for name in names
+        ]
+        dashboard.add_widgets(create_graph(title, 12, *metrics))
