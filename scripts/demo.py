@@ -32,8 +32,10 @@ def main() -> None:
 
         progress.print_step("Run the scanners now instead of waiting for their schedule")
         walkthrough.scan([ORDERS, *samples.stacks], has_drift=True)
+        progress.print_step("List what is drifted now")
+        progress.print_detail(walkthrough.run_cli("status"))
         progress.print_step("Save the HTML report")
-        walkthrough.run_cli("index", "--download", str(REPORT_DIRECTORY))
+        walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
         _revert_whole_stack(walkthrough)
         _revert_one_finding(walkthrough)
     print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")

@@ -87,7 +87,11 @@ def publish_digests(
     problems = []
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         # An inaccessible account is reported once, not once per stack.
-        rows = [row for row in report.stacks if not row.problem.startswith(RoleNotAssumed.__name__)]
+        rows = [
+            row
+            for row in report.stacks
+            if row.alert_due and not row.problem.startswith(RoleNotAssumed.__name__)
+        ]
         entries = pool.map(partial(_load_entry, bucket, event.run, environment.reminders), rows)
         for entry in sorted(entries, key=lambda e: e.level.rank if e.level else len(SeverityLevel)):
             if entry.pending.is_alert_due:

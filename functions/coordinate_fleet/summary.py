@@ -16,8 +16,13 @@ from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import create_discovery_clients, load_inventory, resolve_sources
 from coordinate_fleet.metrics import emit_fleet_metrics
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_stack_row
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.fleet.collect import (
+    StoredResults,
+    find_unwatched_accounts,
+    find_unwatched_buckets,
+    load_summary,
+)
 from driftwarden.fleet.inventory import FleetMember, MemberAccounts
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
@@ -25,10 +30,9 @@ from driftwarden.fleet.report import (
     UnreadableSource,
     UnwatchedItem,
     build_fleet_report,
-    build_unscanned_row,
+    mark_not_scanned,
 )
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
-from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
 
@@ -47,12 +51,11 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     stored = bucket.get(build_run_key(name, event.run, "skipped.json")) if event.watches_events else None
     skipped = frozenset(json.loads(stored[0]) if stored else ())
-    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
-        rows = list(
-            pool.map(
-                partial(_load_row, bucket, parse_timestamp(event.started), now, skipped), inventory.members
-            )
-        )
+    key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
+    cached = previous.stacks if (previous := load_summary(bucket, key)) else ()
+    rows = StoredResults(bucket).collect_rows(members, cached, now, environment.reminders)
+    started = format_timestamp(parse_timestamp(event.started))
+    rows = list(map(partial(_complete_row, started, skipped), rows, members.values()))
     uncovered = list(_find_unwatched(event, environment, inventory.accounts))
     report = build_fleet_report(
         rows,
@@ -63,8 +66,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         ],
         unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
     )
-    key = build_fleet_key(name, "latest.json")
-    bucket.rewrite(key, report)
+    bucket.put(key, report.keep_unknown_fields(previous).to_json_bytes())
     bucket.put(
         build_fleet_key(name, "latest.html"),
         render_fleet_page(report, bucket.get_url),
@@ -101,16 +103,11 @@ def _find_unwatched(
         yield from find_unwatched_accounts(clients, event.watched_accounts | members)
 
 
-def _load_row(
-    bucket: ReportBucket, started: datetime, now: datetime, skipped: frozenset[str], member: FleetMember
-) -> StackRow:
-    """Load a stack's row, and flag it if it was due but its latest report predates this run."""
-    row, last = load_stack_row(bucket, member.stack_id, now, member.owner)
-    if last is None and not row.problem:
-        return build_unscanned_row(member.stack_id, "The stack has no scan report yet.", owner=member.owner)
-    if last is None or row.problem or parse_timestamp(last.started_at) >= started:
+def _complete_row(started: str, skipped: frozenset[str], row: StackRow, member: FleetMember) -> StackRow:
+    """Add the configured owner, and flag the row if it was due but its last full scan predates this run."""
+    row = row if row.owner else row.model_copy(update={"owner": member.owner})
+    if row.scanned_at >= started or build_stack_path(member.stack_id) in skipped:
         return row
-    if build_stack_path(member.stack_id) in skipped:
-        return row
-    problem = f"The last run did not scan this stack; the result is from {last.finished_at}."
-    return row.model_copy(update={"problem": problem})
+    return mark_not_scanned(
+        row, f"The last run did not scan this stack; the result is from {row.scanned_at}."
+    )

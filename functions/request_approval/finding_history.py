@@ -1,14 +1,25 @@
-"""Updates a stack's finding history after a verified revert."""
+"""Records the outcome of a run in the event log and the finding history."""
 
 from __future__ import annotations
 
-from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnknownPlan
 from driftwarden.remediation.approval.documents import RunOutcome, VerificationStatus
+from driftwarden.remediation.approval.event_log import log_outcome
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.history.lifecycle import mark_reverted
 from driftwarden.reports.history.store import load_history, update_history
 from runtime.function import logger
 from runtime.gate import GateEnvironment
+
+
+def record_outcome_events(outcome: RunOutcome, environment: GateEnvironment) -> None:
+    """Log how a run ended. Raises `PublishError` if S3 fails, so that the state machine retries."""
+    try:
+        plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id or "").plan
+    except (UnknownPlan, PlanMismatch):
+        logger.exception("No events were logged, because only the plan names the findings")
+    else:
+        log_outcome(environment.bucket, plan, outcome)
 
 
 def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:

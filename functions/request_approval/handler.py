@@ -14,6 +14,7 @@ from driftwarden.core.errors import (
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_text
 from driftwarden.remediation.approval.documents import OUTDATED_MESSAGE, RunStatus
+from driftwarden.remediation.approval.event_log import log_request
 from driftwarden.remediation.approval.execution_verifier import (
     APPROVAL_STATE,
     RUNNING,
@@ -39,7 +40,7 @@ from request_approval.events import (
     build_approval_request,
     format_execution_error,
 )
-from request_approval.finding_history import record_reverted_findings
+from request_approval.finding_history import record_outcome_events, record_reverted_findings
 from runtime.function import emit_deployment_metric, logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
@@ -100,6 +101,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     approval = approval.model_copy(update={"hidden_warnings": hidden})
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
+    log_request(environment.bucket, plan.plan, approval)
     emit_deployment_metric("ApprovalsWanted", environment.deployment)
     _publish_request(environment, notification, plan.plan)
     return {"expiresAt": approval.expires_at}
@@ -191,6 +193,8 @@ def _record_outcome(
         decide=environment.decide_arn,
         revert=environment.revert_arn,
     )
+    if info.machine == environment.run_arn:
+        record_outcome_events(outcome, environment)
     record_reverted_findings(outcome, environment)
     _publish(environment, build_outcome_notification(outcome, links))
     uri = links.document.uri

@@ -332,6 +332,7 @@ class ApprovalWorkflow(Construct):
             "verifications": self.planner,
             "approvals": self.requester,
             "outcomes": self.requester,
+            "events/gate": self.requester,
             "decisions": self.recorder,
             "results": self.executor,
         }
@@ -352,6 +353,7 @@ class ApprovalWorkflow(Construct):
                 self.requester,
                 ("approvals", "outcomes", "plans", "decisions", "results", "verifications", "findings"),
             ),
+            (self.requester, ("events/gate",)),
             (self.recorder, ("approvals", "plans", "decisions")),
             (self.executor, ("plans", "snapshots", "decisions", "results")),
         ):

@@ -93,7 +93,7 @@ class WatchedStack(StackTable):
     """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName
-    """Stack name, as `driftwarden stacks` lists it."""
+    """Stack name, as `driftwarden status --verbose` lists it."""
     region: Region
     """Region of the stack."""
     source: Source = SourceKind.CDKD

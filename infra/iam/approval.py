@@ -96,7 +96,7 @@ def allow_report_listing(arns: GateArns) -> iam.PolicyStatement:
 def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the notification function to store outcomes and requests, but not to read task tokens."""
     yield _allow_caller_lookup()
-    yield _allow(["s3:PutObject"], arns.get_document_arns("approvals", "outcomes"))
+    yield _allow(["s3:PutObject"], arns.get_document_arns("approvals", "outcomes", "events/gate"))
     yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "verifications"))
     # To mark findings as reverted in the history.
     yield _allow(["s3:GetObject", "s3:PutObject"], arns.get_document_arns("findings"))
@@ -177,7 +177,9 @@ def build_audit_bucket_statements(
     """
     write_actions = ["s3:PutObject*", "s3:DeleteObject*", "s3:Replicate*", "s3:BypassGovernanceRetention"]
     for kind, owner in owners.items():
-        yield _deny(f"DenyWrite{kind.capitalize()}", write_actions, arns.get_document_arns(kind), owner)
+        yield _deny(
+            f"DenyWrite{kind.title().replace('/', '')}", write_actions, arns.get_document_arns(kind), owner
+        )
     yield _deny(
         "DenyTaskTokenReads",
         ["s3:GetObject", "s3:GetObjectVersion"],

@@ -14,6 +14,7 @@ from driftwarden.reports.storage.keys import (
     OWNERSHIP,
     PAGES,
     REPORTS,
+    SCAN_LOG,
     build_account_key,
     build_history_key,
     build_latest_key,
@@ -184,10 +185,12 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
 
 
 def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[str, ...]:
-    """Return the S3 ARN patterns of the stack's JSON and HTML reports."""
+    """Return the S3 ARN patterns of the stack's JSON and HTML reports and of its events."""
     latest = build_latest_key(get_stack_id(watched))
     stack_path = latest.removeprefix("latest/").removesuffix(".json")
-    return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in (REPORTS, PAGES))
+    # A `*` for the day would also match the keys of other stacks.
+    folders = (REPORTS, PAGES, f"{SCAN_LOG}????-??-??/")
+    return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in folders)
 
 
 def get_ownership_arn(watched: WatchedStack, outputs: ScannerOutputArns) -> str:

@@ -6,11 +6,12 @@ from functools import partial
 from typing import Final, Literal, TypeAlias
 
 import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
 from aws_cdk import aws_kms as kms
 from aws_cdk import aws_s3 as s3
 from constructs import Construct
 
-from driftwarden.reports.storage.keys import PAGES, REPORTS, RUNS
+from driftwarden.reports.storage.keys import EVENTS, PAGES, REPORTS, RUNS
 from infra.iam.nag import suppress_findings
 
 LockMode: TypeAlias = Literal["governance", "compliance"]
@@ -26,6 +27,7 @@ _SCAN_PREFIXES: Final = (
     "fleets",
     "accounts",
     "runs",
+    "events",
 )
 _NONCURRENT_VERSION_DAYS: Final = 30
 _RUN_DAYS: Final = 30
@@ -70,11 +72,27 @@ class ReportStorage(Construct):
             lifecycle_rules=_build_lifecycle_rules(retention_days),
             object_lock_default_retention=_build_object_lock_retention(lock, retention_days),
         )
+        self._protect_event_log()
         self.control = create_bucket(
             "Control",
             server_access_logs_prefix="control/",
             lifecycle_rules=_build_version_rules(retention_days, "locks"),
         )
+
+    def _protect_event_log(self) -> None:
+        """Deny overwrites and deletes of events to everyone. Only the lifecycle rule removes them."""
+        deny = partial(
+            iam.PolicyStatement,
+            effect=iam.Effect.DENY,
+            principals=[iam.AnyPrincipal()],
+            resources=[self.bucket.arn_for_objects(f"{EVENTS}*")],
+        )
+        # See the S3 User Guide, "Enforce conditional writes on Amazon S3 buckets".
+        unconditional = {"Null": {"s3:if-none-match": "true"}, "Bool": {"s3:ObjectCreationOperation": "true"}}
+        self.bucket.add_to_resource_policy(
+            deny(sid="DenyEventOverwrites", actions=["s3:PutObject"], conditions=unconditional)
+        )
+        self.bucket.add_to_resource_policy(deny(sid="DenyEventDeletes", actions=["s3:DeleteObject*"]))
 
     def _create_access_log_bucket(self, retention_days: int) -> s3.Bucket:
         logs = s3.Bucket(
@@ -106,6 +124,7 @@ def _build_lifecycle_rules(days: int) -> list[s3.LifecycleRule]:
     return [
         s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="pages", prefix=PAGES, expiration=cdk.Duration.days(days)),
+        s3.LifecycleRule(id="events", prefix=EVENTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(min(days, _RUN_DAYS))),
         *_build_version_rules(days, *_SCAN_PREFIXES),
     ]

@@ -66,6 +66,7 @@ SCANNER_WRITE_PREFIXES = (
     "names",
     "ownership",
     "accounts",
+    "events/scan",
 )
 """Reports bucket prefixes that the fleet scanner writes to."""
 
@@ -172,7 +173,7 @@ class FleetInfrastructure(Construct):
             resources=self._get_document_arns("latest", "findings", "snapshots", "ownership"),
         )
         yield iam.PolicyStatement(
-            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages")
+            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "events/scan")
         )
         yield iam.PolicyStatement(
             actions=["kms:Decrypt", "kms:GenerateDataKey"],
@@ -196,6 +197,11 @@ class FleetInfrastructure(Construct):
         )
         yield iam.PolicyStatement(
             actions=["s3:GetObject"], resources=self._get_document_arns("latest", "findings")
+        )
+        yield iam.PolicyStatement(
+            actions=["s3:ListBucket"],
+            resources=[self._reports],
+            conditions={"StringLike": {"s3:prefix": ["latest/*", "findings/*"]}},
         )
         if any(fleet.digest for fleet in self._fleets):
             yield iam.PolicyStatement(actions=["s3:PutObject"], resources=self._get_document_arns("findings"))

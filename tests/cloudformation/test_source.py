@@ -248,7 +248,7 @@ def test_drift_aware_change_set_is_not_advised_without_a_read_handler(kind: str)
 def test_history_does_not_need_the_template(account: Account) -> None:
     account.install_driftwarden()
     account.deploy_queue().template = "Resources: [unclosed"
-    assert account.run("history", "Shop", "--json").reports["source"] == "cloudformation"
+    assert account.run("status", "Shop", "--json").reports["stacks"][0]["source"] == "cloudformation"
 
 
 def test_each_request_to_cloudformation_waits_for_its_quota(

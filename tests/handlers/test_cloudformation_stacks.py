@@ -85,7 +85,7 @@ def test_stacks_with_one_name_in_both_sources_stay_apart(shop: Shop) -> None:
     assert shop.scan() == (1, ["drift"])
     assert "resolved" not in shop.scan(source="cdkd", stateBucket="state")[1]
     assert shop.scan() == (1, [])
-    rows = invoke_cli_without_capsys("index", "--json").reports["stacks"]
+    rows = invoke_cli_without_capsys("status", "--json").reports["stacks"]
     assert {row.get("source", "cdkd"): row.get("level") for row in rows} == {
         "cloudformation": "medium",
         "cdkd": None,
@@ -95,7 +95,7 @@ def test_stacks_with_one_name_in_both_sources_stay_apart(shop: Shop) -> None:
 def test_index_omits_a_stack_deleted_since_its_scan(shop: Shop) -> None:
     shop.scan()
     shop.stack.set_status("DELETE_COMPLETE")
-    assert invoke_cli_without_capsys("index", "--json").reports["stacks"] == []
+    assert invoke_cli_without_capsys("status", "--json").reports["stacks"] == []
 
 
 def test_rules_come_from_the_control_bucket(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:

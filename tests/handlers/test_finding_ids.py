@@ -49,9 +49,7 @@ def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
     by_id, by_name = run("explain", TIMEOUT).out, run("explain", "Shop", "Orders").out
     assert by_id.partition("NEXT STEP")[0] == by_name.partition("NEXT STEP")[0]
     assert "Orders:VisibilityTimeout" in by_id.partition("NEXT STEP\n")[2].splitlines()[0]
-    assert [entry["id"] for entry in json.loads(run("history", TIMEOUT, "--json").out)["findings"]] == [
-        TIMEOUT
-    ]
+    assert [entry["findingId"] for entry in run("history", TIMEOUT, "--json").reports["events"]] == [TIMEOUT]
 
 
 @pytest.mark.parametrize(

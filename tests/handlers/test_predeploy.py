@@ -10,6 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
+from driftwarden.reports.history.model import END_REASONS, FindingState
 from tests.handlers.shop_stack import ShopStack, deploy, edit, queue, run, shop
 from tests.support.assembly import get_verdicts, write_assembly
 
@@ -185,4 +186,6 @@ def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
     (alert,) = harness.alerts()
     assert alert["Subject"].endswith(f": {subject}")
     assert ("a deployment overwrote the edit" in alert["Message"]) == (state == "overwritten")
-    assert [finding["state"] for finding in run("history", "Shop", "--json").reports["findings"]] == [state]
+    assert (
+        run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]
+    )

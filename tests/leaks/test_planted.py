@@ -54,8 +54,8 @@ class TestCli:
 
     def test_stored_reports_and_index(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         stored = planted.run_scanner()
-        page = planted.run_cli("index")
-        document = planted.run_cli("index", "--json")
+        page = planted.run_cli("status", "--format", "html")
+        document = planted.run_cli("status", "--json")
         assert STACK in page
         assert_no_leaks({**stored, "page": page, "document": document})
 
@@ -107,9 +107,10 @@ class TestCli:
         outputs = {
             "history": planted.run_cli("history", STACK, *bucket_option),
             "history --json": planted.run_cli("history", STACK, "--json", *bucket_option),
-            "index": planted.run_cli("index", *bucket_option),
+            "status": planted.run_cli("status", "--all", "--verbose", *bucket_option),
+            "csv": planted.run_cli("status", "--all", "--verbose", "--format", "csv", *bucket_option),
         }
-        assert "OPEN" in outputs["history"]
+        assert "opened" in outputs["history"]
         assert_no_leaks(outputs)
 
     @pytest.mark.slow

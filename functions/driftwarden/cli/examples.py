@@ -25,8 +25,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
         "driftwarden explain Shop/Orders --verbose",
         "driftwarden explain Shop Orders --json",
     ),
-    "history": ("driftwarden history Shop --reports-bucket my-reports",),
-    "index": ("driftwarden index --download drift-report", "driftwarden index -o index.html"),
+    "history": ("driftwarden history Shop", "driftwarden history --since 2026-01-01 --until 2026-03-31"),
     "init": ("driftwarden init --subscribe ops@example.com",),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "predeploy": (
@@ -47,7 +46,11 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     ),
     "revert show": ("driftwarden revert show PLAN_ID",),
     "scan": ("driftwarden scan", "driftwarden scan Shop --json"),
-    "stacks": ("driftwarden stacks 'Shop-*'",),
+    "status": (
+        "driftwarden status --severity high --owner payments",
+        "driftwarden status 'Shop-*' --all --verbose",
+        "driftwarden status --format html -o drift-report/",
+    ),
     "types": ("driftwarden types AWS::SQS::Queue",),
 }
 """Examples by command path; the empty key is the root command."""

@@ -9,9 +9,9 @@ from typing import Final
 import click
 
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "Find drift": ("drift", "predeploy", "stacks"),
-    "Investigate": ("explain", "history"),
-    "Use a deployment": ("init", "doctor", "scan", "index", "revert"),
+    "Find drift": ("drift", "predeploy"),
+    "Investigate": ("status", "explain", "history"),
+    "Use a deployment": ("init", "doctor", "scan", "revert"),
     "Reference and tools": ("permissions", "completion"),
 }
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
@@ -28,6 +28,9 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
 }  # fmt: skip
 REPLACEMENTS: Final[Mapping[str, str]] = {
     "--who": "`explain` always shows who made the change",
+    "index": "use `driftwarden status`, with `--format html` for the page",
+    "stacks": "`driftwarden status --verbose` lists the stacks, watched or not",
+    "--download": "use `status --format html -o FOLDER/`",
     "ocsf-compliance": "use `--format ocsf`",
 }
 """What to do instead, by removed command, flag or value."""

@@ -7,7 +7,6 @@ import sys
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -25,7 +24,6 @@ from driftwarden.cli.options import (
     fleet_option,
     ignore_file_option,
     json_option,
-    load_fleet,
     remediation_options,
     reports_option,
     resolve_format,
@@ -34,7 +32,7 @@ from driftwarden.cli.options import (
 from driftwarden.cli.predeploy import predeploy
 from driftwarden.cli.revert import revert
 from driftwarden.cli.stack_search import StackSearch
-from driftwarden.cli.triage import history, index
+from driftwarden.cli.triage import history, status
 from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.safe_json import dumps
@@ -99,7 +97,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, revert, history, index, completion):
+for command in (init, scan, doctor, predeploy, revert, history, status, completion):
     program.add_command(command)
 
 
@@ -168,33 +166,6 @@ def _check_drift_options(options: dict[str, Any]) -> None:
             "--fleet requires either --all or stack names, and cannot be combined with "
             "--only, --stack-region, --accept or --revert."
         )
-
-
-@program.command(name="stacks")
-@click.argument("names", nargs=-1, metavar="[STACK]...")
-@fleet_option
-@stack_regions_option
-@json_option
-@connection_options
-@click.pass_obj
-def list_stacks(
-    redactor: Redactor,
-    /,
-    *,
-    names: tuple[str, ...],
-    fleet_file: Path | None,
-    as_json: bool,
-    **options: Any,
-) -> int:
-    """List the deployed stacks. Filter by name or pattern: 'Shop-*'."""
-    session = create_session(redactor, options, as_json=as_json)
-    if fleet_file is not None:
-        from driftwarden.cli.commands.accounts import list_fleet
-
-        return list_fleet(load_fleet(fleet_file, options, session), names)
-    from driftwarden.cli.commands.listing import print_stacks
-
-    return print_stacks(session, StackSearch(session, options).select(names, all_stacks=not names))
 
 
 @program.command()

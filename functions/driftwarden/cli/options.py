@@ -53,7 +53,8 @@ def _check_region(context: click.Context, parameter: click.Parameter, region: st
     return region
 
 
-def _check_regions(context: click.Context, parameter: click.Parameter, regions: Sequence[str]) -> list[Any]:
+def check_regions(context: click.Context, parameter: click.Parameter, regions: Sequence[str]) -> list[Any]:
+    """Validate the values of a repeatable `--stack-region`."""
     if {ALL_REGIONS, "*"} & set(regions):
         return [ALL_REGIONS]
     return [_check_region(context, parameter, region) for region in dict.fromkeys(regions)]
@@ -71,7 +72,7 @@ stack_regions_option = click.option(
     "regions",
     multiple=True,
     metavar="REGION",
-    callback=_check_regions,
+    callback=check_regions,
     help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, and for cdkd any region.",
 )
 
@@ -219,9 +220,7 @@ def load_fleet(file: Path, options: Mapping[str, Any], session: CommandSession) 
     return FleetContext(sources=sources, session=session, create_session=create_source_session)
 
 
-def create_session(
-    redactor: Redactor, options: dict[str, Any], *, as_json: bool = False, reads_stacks: bool = True
-) -> CommandSession:
+def create_session(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> CommandSession:
     """Create a session from the parsed `connection_options`, without a request to AWS.
 
     Its source is cdkd. Use `StackSearch` to find the source of the command's stacks.

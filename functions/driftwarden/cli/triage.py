@@ -1,101 +1,119 @@
-"""Argument parsing for the `history` and `index` commands."""
+"""Argument parsing for the `status` and `history` commands."""
 
 from __future__ import annotations
 
-from pathlib import Path
+import re
+from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from driftwarden.cli.options import (
+    check_regions,
     connection_options,
     create_session,
     deployment_option,
-    fleet_option,
     json_option,
-    load_fleet,
     reports_option,
-    stack_region_option,
+    resolve_format,
 )
-from driftwarden.cli.stack_search import StackSearch
-from driftwarden.core.errors import UsageError
+from driftwarden.core.model import SeverityLevel
 
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
 
 
-@click.command()
-@click.argument("stack", metavar="STACK|ID")
-@stack_region_option
-@reports_option
-@deployment_option
-@json_option
-@connection_options
-@click.pass_obj
-def history(
-    redactor: Redactor,
-    /,
-    *,
-    stack: str,
-    stack_region: str | None,
-    reports_bucket: str | None,
-    as_json: bool,
-    **options: Any,
-) -> int:
-    """Print the history of a stack's findings, or of one: first seen, occurrences and notifications."""
-    from driftwarden.cli.commands import scanner_data, triage
+_names_argument = click.argument("names", nargs=-1, metavar="[STACK|ID|ACCOUNT]...")
+_regions_option = click.option(
+    "--stack-region",
+    "regions",
+    multiple=True,
+    metavar="REGION",
+    callback=check_regions,
+    help="Only this region; may be repeated.",
+)
 
-    session = create_session(redactor, options, as_json=as_json)
-    bucket = scanner_data.require_reports_bucket(session, reports_bucket, options["deployment"])
-    return triage.print_history(
-        session,
-        stack,
-        StackSearch(session, {**options, "regions": [stack_region] if stack_region else []}, [stack]),
-        bucket,
-    )
+
+def _parse_time(context: click.Context, parameter: click.Parameter, value: str) -> str:
+    """Return a prefix of a timestamp, which can be compared with timestamps as text."""
+    with suppress(ValueError):
+        if not value or (
+            re.fullmatch(r"\d{4}-\d\d-\d\d(T\d\d(:\d\d){1,2}Z?)?", value) and datetime.fromisoformat(value)
+        ):
+            return value.removesuffix("Z")
+    raise click.BadParameter("use a UTC day or time, such as 2026-01-31 or 2026-01-31T08:15.")
 
 
 @click.command()
-@reports_option
-@deployment_option
-@fleet_option
+@_names_argument
+@_regions_option
+@click.option(
+    "--severity",
+    type=click.Choice([level.value for level in SeverityLevel]),
+    help="Only this severity and higher.",
+)
+@click.option("--owner", default="*", metavar="PATTERN", help="Only the stacks of this owner.")
+@click.option("--all", "show_suppressed", is_flag=True, help="Also list accepted and ignored findings.")
+@click.option(
+    "--format",
+    "output_format",
+    type=click.Choice(["text", "json", "csv", "html"]),
+    help="Default: text. --json is --format json.",
+)
 @json_option
 @click.option(
     "-o",
     "--output",
-    type=click.Path(dir_okay=False, writable=True, path_type=Path),
-    help="Write the report to a file.",
+    type=click.Path(writable=True),
+    help="Write to a file. With --format html, FOLDER/ also gets each stack's latest report.",
 )
-@click.option(
-    "--download",
-    type=click.Path(file_okay=False, writable=True, path_type=Path),
-    metavar="FOLDER",
-    help="Write a browsable copy: the index page and each stack's latest report.",
-)
+@reports_option
+@deployment_option
 @connection_options
 @click.pass_obj
-def index(
-    redactor: Redactor,
-    /,
-    *,
-    reports_bucket: str | None,
-    fleet_file: Path | None,
-    as_json: bool,
-    output: Path | None,
-    download: Path | None,
-    **options: Any,
-) -> int:
-    """Summarize all stacks as HTML or JSON: severity, age, coverage and owner.
+def status(redactor: Redactor, /, *, as_json: bool, output_format: str | None, **options: Any) -> int:
+    """List what is drifted now in all accounts and regions, from the deployment's last scans.
 
-    With --fleet, also list unwatched stacks, state buckets and accounts.
+    Name stacks, patterns, construct paths, finding ids or account ids to narrow the list. --verbose adds
+    what was not compared, and the clean and the unwatched stacks.
+
+    Exit status: 0 even if there is drift, 1 an error or no deployment.
     """
-    if download and (as_json or output):
-        raise UsageError("--download cannot be combined with --json or --output.")
-    from driftwarden.cli.commands import overview, scanner_data
+    from driftwarden.cli.commands.status import print_status
 
-    session = create_session(redactor, options, as_json=not download, reads_stacks=False)
-    reports = scanner_data.require_reports_bucket(session, reports_bucket, options["deployment"])
-    fleet = load_fleet(fleet_file, options, session) if fleet_file else None
-    return overview.write_fleet_report(
-        session, reports, fleet=fleet, as_html=not as_json, file=output, directory=download
-    )
+    output_format = resolve_format(output_format, as_json=as_json)
+    session = create_session(redactor, options, as_json=output_format != "text")
+    return print_status(session, output_format, options)
+
+
+@click.command()
+@_names_argument
+@_regions_option
+@click.option(
+    "--since",
+    default="",
+    metavar="TIME",
+    callback=_parse_time,
+    help="First day or time (UTC), such as 2026-01-31T08:15.",
+)
+@click.option("--until", default="", metavar="TIME", callback=_parse_time, help="Last day or time (UTC).")
+@json_option
+@reports_option
+@deployment_option
+@connection_options
+@click.pass_obj
+def history(redactor: Redactor, /, *, since: str, until: str, as_json: bool, **options: Any) -> int:
+    """Print the log of what happened to findings: opened, changed, accepted, reverted, ended and more.
+
+    Name stacks (also deleted ones), patterns, construct paths, finding ids or account ids. Without a name or
+    a time, it prints the last 30 days of all stacks.
+    """
+    from driftwarden.cli.commands import scanner_data
+    from driftwarden.cli.commands.history import print_history
+    from driftwarden.fleet.filters import StackFilter
+
+    session = create_session(redactor, options, as_json=as_json)
+    bucket = scanner_data.require_reports_bucket(session, options["reports_bucket"], options["deployment"])
+    selection = StackFilter(options["names"], options["regions"], options["source"])
+    return print_history(session, bucket, selection, since, until)

@@ -1,86 +1,158 @@
-"""Collection of fleet report data: stored scan results, and unwatched buckets and accounts."""
+"""Collection of fleet report data: stored scan results, and unwatched buckets and accounts.
+
+Every scan, full or partial, updates the stack's finding history. A fleet's stored report caches one row per
+history, and the ETags in a listing show which rows are still current.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
-from typing import Final
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import UnsupportedVersion
+from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
+from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import (
+    FleetReport,
     StackRow,
     UnreadableSource,
     UnwatchedItem,
-    build_row_from_history,
-    build_row_from_report,
+    build_row,
     build_unscanned_row,
+    mark_not_scanned,
 )
-from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.alert_policy import ReminderIntervals, find_alertable_changes
+from driftwarden.reports.history.evidence import ScanEvidence
+from driftwarden.reports.history.lifecycle import apply_scan
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.history.store import load_history
-from driftwarden.reports.storage.keys import HISTORIES, LATEST
+from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _MAX_WORKERS: Final = 16
 _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 """Prefix of cdkd's default state bucket names."""
+_PUBLISH_TIME: Final = timedelta(seconds=10)
+"""A scan saves the history first. If the report is later than this, that write may have failed."""
+_DEFAULT_INTERVAL_MINUTES: Final = 24 * 60
 
 
-def collect_stack_rows(
-    reports: ReportBucket,
-    now: datetime,
-    get_owner: Callable[[StackId], str],
-    is_destroyed: Callable[[ScanReport], bool],
-) -> Iterator[StackRow]:
-    """Yield a row for every stack that has a stored report or finding history.
+class StoredResults:
+    """A listing of the finding histories and latest reports. It takes two requests per 1,000 stacks.
 
-    Args:
-        reports: Storage of the scan reports and finding histories.
-        now: Time of the fleet report.
-        get_owner: Returns a stack's owner, or an empty string.
-        is_destroyed: Returns whether a report's state was deleted after that scan.
+    Attributes:
+        modified: When each scanned stack's results were last written.
 
     Raises:
-        PublishError: The report storage could not be read.
+        PublishError: An S3 request failed.
     """
 
-    def load_row(stack: StackId) -> StackRow:
-        row, last = load_stack_row(reports, stack, now, get_owner(stack))
-        if last and is_destroyed(last):
-            return row.model_copy(update={"destroyed_at": last.finished_at})
-        return row
+    def __init__(self, reports: ReportBucket) -> None:
+        self._reports = reports
+        self._entries: dict[StackId, list[dict[str, Any]]] = {}
+        for prefix in (HISTORIES, LATEST):
+            for entry in reports.list_objects(prefix):
+                if stack := parse_stack_key(entry["Key"], prefix):
+                    self._entries.setdefault(stack, []).append(entry)
+        self.modified = {
+            stack: max(e["LastModified"] for e in found) for stack, found in self._entries.items()
+        }
 
-    stacks = sorted({*reports.list_stacks(HISTORIES), *reports.list_stacks(LATEST)})
-    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
-        yield from pool.map(load_row, stacks)
+    def select_current(self, rows: Iterable[StackRow]) -> dict[StackId, StackRow]:
+        """Return the cached rows whose stored objects have not changed."""
+        return {row.stack_id: row for row in rows if row.etags and row.etags == self._get_etags(row.stack_id)}
+
+    def collect_rows(
+        self,
+        stacks: Collection[StackId],
+        cached: Iterable[StackRow],
+        now: datetime,
+        reminders: ReminderIntervals | None = None,
+    ) -> list[StackRow]:
+        """Return a row for each stack, in order. One that is unscanned or overdue has a `problem`.
+
+        Args:
+            stacks: The stacks to describe.
+            cached: Rows of stored fleet reports. Only the other stacks, and changed ones, are read.
+            now: Time of the fleet report.
+            reminders: If given, `alert_due` is set.
+        """
+        rows = self.select_current(cached)
+        changed = [stack for stack in stacks if stack not in rows]
+        with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+            rows.update(zip(changed, pool.map(partial(self._load_row, reminders), changed), strict=True))
+        return [_check_age(rows[stack], now) for stack in stacks]
+
+    def _get_etags(self, stack: StackId) -> str:
+        return " ".join(entry["ETag"].strip('"') for entry in self._entries.get(stack, ()))
+
+    def _load_row(self, reminders: ReminderIntervals | None, stack: StackId) -> StackRow:
+        if stack not in self._entries:
+            return build_unscanned_row(stack, "The stack has no scan report yet.")
+        try:
+            history = self._load_history(stack)
+        except UnsupportedVersion as error:
+            return build_unscanned_row(stack, str(error))
+        if not history.updated_at:
+            return build_unscanned_row(stack, "The stack's report and finding history are unreadable.")
+        changes = find_alertable_changes(history, history.updated_at, reminders=reminders or {})
+        is_due = reminders is not None and changes.is_alert_due
+        return build_row(history).model_copy(update={"etags": self._get_etags(stack), "alert_due": is_due})
+
+    def _load_history(self, stack: StackId) -> FindingHistory:
+        """Load the history, and the latest report only if it has something that the history lacks."""
+        history = load_history(self._reports, stack).history
+        is_recent = self.modified[stack] - self._entries[stack][0]["LastModified"] <= _PUBLISH_TIME
+        if (history.last_scan and is_recent) or not (report := load_latest_report(self._reports, stack)):
+            return history
+        empty = FindingHistory(
+            stack=stack.name, region=stack.region, source=stack.source, owner=history.owner
+        )
+        scanned = apply_scan(empty, ScanEvidence(report))
+        if report.finished_at > history.updated_at:
+            return scanned
+        # Version 0.2.0 stored these only in the report.
+        missing = {"last_scan": scanned.last_scan, "suppressed": scanned.suppressed}
+        return history if history.last_scan else history.model_copy(update=missing)
 
 
-def load_stack_row(
-    reports: ReportBucket, stack: StackId, now: datetime, owner: str
-) -> tuple[StackRow, ScanReport | None]:
-    """Return a stack's row and its latest report. Without usable results, the row has a `problem`.
+def load_summary(reports: ReportBucket, key: str) -> FleetReport | None:
+    """Load a fleet's stored report, or return None if it is missing or corrupt.
 
     Raises:
-        PublishError: The report storage could not be read.
+        PublishError: s3:GetObject failed, or the report has a newer version.
     """
+    stored = reports.get(key)
     try:
-        last = load_latest_report(reports, stack)
-    except UnsupportedVersion as error:
-        return build_unscanned_row(stack, str(error), owner=owner), None
-    history = load_history(reports, stack).history
-    if history.updated_at:
-        return build_row_from_history(history, last, now=now, owner=owner), last
-    if last:
-        return build_row_from_report(last, now=now, owner=owner), last
-    problem = "The stack has no scan report yet, or its report and finding history are unreadable."
-    return build_unscanned_row(stack, problem, owner=owner), None
+        return FleetReport.parse(stored[0]) if stored else None
+    except InvalidObjectError as error:
+        error.raise_if_newer(reports.name, key)
+        return None
+
+
+def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
+    """Load the stored report of each fleet, by its key. Raises `PublishError` if S3 fails."""
+    keys = (entry["Key"] for entry in reports.list_objects(FLEETS) if entry["Key"].endswith("/latest.json"))
+    return {key: summary for key in keys if (summary := load_summary(reports, key))}
+
+
+def _check_age(row: StackRow, now: datetime) -> StackRow:
+    if not row.scanned_at:
+        return mark_not_scanned(row, "The stack has not been scanned fully yet.")
+    limit = 2 * timedelta(minutes=row.interval_minutes or _DEFAULT_INTERVAL_MINUTES)
+    if row.destroyed_at or now - parse_timestamp(row.scanned_at) <= limit:
+        return row
+    return mark_not_scanned(row, f"Scheduled scans are overdue; the result is from {row.scanned_at}.")
 
 
 def find_unwatched_buckets(

@@ -1,24 +1,27 @@
-"""The fleet report as a self-contained HTML page, most severe stacks first."""
+"""The fleet report as a self-contained HTML page, most severe findings first."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.model import SeverityLevel
-from driftwarden.fleet.report import GOOD, LEVELS, FleetReport, StackRow
+from driftwarden.fleet.report import GOOD, LEVELS, FindingRow, FleetReport, StackRow
+from driftwarden.reports.next_steps import format_revert_request
 
-MAX_ROWS: Final = 2_000
-"""Keeps the page responsive in a browser. The JSON report has all rows."""
+MAX_ROWS: Final = 1_000
+"""Rows per table. It keeps the page responsive in a browser. The JSON report has all rows."""
 
 
 def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> bytes:
     """Render a fleet report as UTF-8 HTML.
 
     Args:
-        report: The report. Only its first `MAX_ROWS` stacks are listed.
+        report: The report. Only its first `MAX_ROWS` findings, suppressions and stacks are listed.
         get_url: Converts a row's `report_key` to a link.
     """
     # Imported lazily: only HTML output needs the template engine.
@@ -27,13 +30,21 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
     shown = report.stacks[:MAX_ROWS]
     days = list(report.daily_counts)
     omitted = report.stacks[MAX_ROWS:]
+    findings, suppressed = report.list_findings(), report.list_findings(suppressed=True)
+    build_context = partial(_build_finding_context, report.generated_at, get_url)
     return render_page(
         "fleet.html.j2",
         generated_at=report.generated_at,
         totals=report.totals,
         coverage=_format_coverage(report.totals.checked, report.totals.resources),
         counts=[(level, report.totals.by_level[level]) for level in LEVELS],
-        regions=sorted({row.region for row in shown}),
+        levels=LEVELS,
+        regions=sorted({row.region for row in report.stacks}),
+        findings=[build_context(*pair) for pair in findings[:MAX_ROWS]],
+        finding_count=len(findings),
+        suppressed=[build_context(*pair) for pair in suppressed[:MAX_ROWS]],
+        suppressed_count=len(suppressed),
+        unwatched_scope=escape_controls(report.unwatched_scope),
         stacks=[
             _build_row_context(row, days) | {"url": row.report_key and get_url(row.report_key)}
             for row in shown
@@ -52,6 +63,24 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
     )
 
 
+def _build_finding_context(
+    now: str, get_url: Callable[[str], str], row: StackRow, finding: FindingRow
+) -> dict[str, str]:
+    can_request = row.gate and finding.revertible and not (finding.request or finding.suppression)
+    context = finding.model_dump(mode="json", exclude={"revertible"}) | {
+        "status": finding.status,
+        "location": finding.location,
+        "age": format_age(finding.first_seen, now),
+        "stack": row.stack,
+        "region": row.region,
+        "account": row.account,
+        "owner": row.owner,
+        "url": row.report_key and get_url(row.report_key),
+        "revert": format_revert_request(row.gate, finding.id) if can_request else "",
+    }
+    return {name: escape_controls(value) for name, value in context.items() if isinstance(value, str)}
+
+
 def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
     trend = [row.days.get(day, "") for day in days]
     scanned = [f"{day}: {level}" for day, level in zip(days, trend, strict=True) if level]
@@ -65,6 +94,8 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
         "owner": escape_controls(row.owner),
         "finding_counts": _format_counts(row.levels),
         "problem": escape_controls(row.problem),
+        "suppressed": len(row.suppressed),
+        "gaps": list(map(escape_controls, row.list_gaps())),
         "since": row.oldest_finding,
         "scanned": row.scanned_at,
         "coverage": _format_coverage(row.checked, row.resources),

@@ -13,17 +13,60 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
-from driftwarden.reports.document import ScanReport, ToolInfo
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.lifecycle import TREND_DAYS, apply_scan
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
+from driftwarden.reports.display import format_suppression
+from driftwarden.reports.document import ScannerInfo, ToolInfo
+from driftwarden.reports.history.lifecycle import TREND_DAYS
+from driftwarden.reports.history.model import (
+    SCAN_FAILURE_ID,
+    FindingHistory,
+    FindingState,
+    LastScan,
+    TrackedFinding,
+)
 from driftwarden.version import __version__
+
+
+class FindingRow(ExtensibleModel):
+    """An open or suppressed finding, without its values.
+
+    Attributes:
+        state: Its lifecycle state. `unknown` means that the last scan could not check it.
+        author: Who made the edit, according to CloudTrail.
+        request: The open revert request. Only `driftwarden status` sets it.
+        suppression: Who accepted it or which rule ignores it, why, and until when.
+    """
+
+    key_fields = ("id",)
+
+    id: str
+    severity: SeverityLevel
+    state: FindingState
+    logical_id: str
+    path: str = ""
+    type: str = ""
+    construct_path: str = ""
+    rule: str = ""
+    first_seen: str
+    author: str = ""
+    revertible: bool = True
+    request: str = ""
+    suppression: str = ""
+
+    @property
+    def status(self) -> str:
+        """`open`, `accepted` or `ignored`; `unchecked` if it is open and the last scan could not check it."""
+        return (
+            self.state if self.suppression else "unchecked" if self.state is FindingState.UNKNOWN else "open"
+        )
+
+    @property
+    def location(self) -> str:
+        """The resource, by construct path if it has one, and the property."""
+        return f"{self.construct_path or self.logical_id}:{self.path}".removesuffix(":")
 
 
 class StackRow(ExtensibleModel):
@@ -34,11 +77,19 @@ class StackRow(ExtensibleModel):
         exit_status: Exit code of the last scan; null if its report is no longer stored.
         resources: Number of resources in the last scan.
         checked: Number of those that were fully compared.
-        problem: Why the stack was not scanned.
+        problem: Why the last scan failed, or why its result is missing or outdated.
+        findings: The open findings, most severe first.
+        suppressed: The accepted and ignored findings.
+        gaps: The first resources and values that were not compared, of `gapCount`.
+        gate: The deployment whose approval gate reverts the stack, if any.
+        interval_minutes: The longest scheduled time between two full scans; 0 if unknown.
         days: Highest severity, or `good`, for each of the last 30 days.
         daily_counts: `levels` after the last scan of each recent day on which the stack was scanned.
         report_key: Key of the latest report: its HTML page if it has findings, otherwise the JSON.
         destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
+        alert_due: Whether updates are waiting to be alerted. Only a fleet's summary sets it.
+        is_logged: Whether the event log has all of the stack's events.
+        etags: Identifies the stored objects that the row was built from; empty if it must not be reused.
     """
 
     key_fields = ("account", "region", "stack", "source")
@@ -60,10 +111,25 @@ class StackRow(ExtensibleModel):
     daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
     report_key: str = ""
     destroyed_at: str = ""
+    findings: list[FindingRow] = Field(default=[])
+    suppressed: list[FindingRow] = Field(default=[])
+    gaps: list[str] = Field(default=[])
+    gap_count: int = 0
+    gate: str = ""
+    interval_minutes: int = 0
+    state_uri: str = ""
+    alert_due: bool = False
+    is_logged: bool = False
+    etags: str = ""
 
     @property
     def stack_id(self) -> StackId:
         return StackId(self.account, self.region, self.stack, self.source)
+
+    def list_gaps(self) -> list[str]:
+        """Return the stored gaps, and a line that counts the others."""
+        more = self.gap_count - len(self.gaps)
+        return [*self.gaps, *([f"and {more:,} more in the stack's report"] if more else [])]
 
 
 class UnreadableSource(ExtensibleModel):
@@ -78,12 +144,13 @@ class UnreadableSource(ExtensibleModel):
 class UnwatchedItem(ExtensibleModel):
     """A stack, state bucket or account that no scan covers."""
 
-    key_fields = ("kind", "account", "name", "region")
+    key_fields = ("kind", "account", "name", "region", "source")
 
     kind: Literal["stack", "bucket", "account"]
     account: str
     name: str
     region: str = ""
+    source: SourceKind = SourceKind.CDKD
 
 
 class FleetTotals(ExtensibleModel):
@@ -108,6 +175,7 @@ class FleetReport(VersionedModel):
 
     `destroyed` lists the stacks destroyed in the last 30 days; they are not in `stacks` or `totals`.
     `dailyCounts` has the open findings of all stacks by severity at the end of each of those days (UTC).
+    `unwatchedScope` says where unwatched stacks were looked for; it is empty if they were not.
     """
 
     schema_version: Literal[2]
@@ -117,8 +185,14 @@ class FleetReport(VersionedModel):
     stacks: list[StackRow]
     unreadable: list[UnreadableSource]
     unwatched: list[UnwatchedItem]
+    unwatched_scope: str = ""
     destroyed: list[StackRow] = Field(default=[])
     daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
+
+    def list_findings(self, *, suppressed: bool = False) -> list[tuple[StackRow, FindingRow]]:
+        """Return the open findings, or else the suppressed ones, by severity and then oldest first."""
+        pairs = ((row, f) for row in self.stacks for f in (row.suppressed if suppressed else row.findings))
+        return sorted(pairs, key=lambda pair: (pair[1].severity.rank, pair[1].first_seen))
 
     def to_json_bytes(self) -> bytes:
         """Serialize as indented JSON, omitting default values."""
@@ -129,81 +203,71 @@ GOOD: Final = "good"
 LEVELS: Final = (*(level.value for level in SeverityLevel), GOOD)
 
 
-def build_row_from_history(
-    history: FindingHistory, last_report: ScanReport | None, *, now: datetime, owner: str = ""
-) -> StackRow:
-    """Build a stack's row from its finding history.
-
-    Args:
-        history: The stack's finding history.
-        last_report: Its latest scan report, if still stored.
-        now: End of the trend window.
-        owner: Fallback if the history has no owner.
-    """
-    counts = Counter(finding.level for finding in history.open_findings)
-    first_day = (now - timedelta(days=TREND_DAYS - 1)).date().isoformat()
-    summary = last_report.summary if last_report and not last_report.error else None
+def build_row(history: FindingHistory) -> StackRow:
+    """Build a stack's row from its finding history."""
+    findings, last = history.open_findings, history.last_scan or LastScan()
+    counts, scanner = Counter(finding.level for finding in findings), last.scanner or ScannerInfo()
+    has_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in findings)
     return StackRow(
         account=history.account,
         region=to_json_value(history.region),
         stack=to_json_value(history.stack),
         source=history.source,
-        owner=to_json_value(history.owner or owner),
+        owner=to_json_value(history.owner),
         level=next((level for level in SeverityLevel if counts[level]), None),
         levels={level: counts[level] for level in SeverityLevel if counts[level]},
-        exit_status=last_report.exit_status if last_report else None,
-        resources=summary.resources if summary else None,
-        checked=summary.checked if summary else None,
-        scanned_at=history.scanned_at or history.updated_at,
-        oldest_finding=min((finding.first_seen for finding in history.open_findings), default=""),
-        problem=f"{last_report.error.error_class}: {last_report.error.message}"
-        if last_report and last_report.error
-        else "",
-        days={day: level for day, level in history.days.items() if day >= first_day},
+        exit_status=last.exit_status,
+        resources=last.resources,
+        checked=last.checked,
+        scanned_at=history.scanned_at,
+        oldest_finding=min((finding.first_seen for finding in findings), default=""),
+        problem=last.problem or ("The last scan failed." if has_failed else ""),
+        days=history.days,
         daily_counts=history.daily_counts,
-        report_key=_get_report_key(last_report) if last_report else "",
+        report_key=last.report_key,
         destroyed_at=history.destroyed_at,
+        findings=[_build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
+        suppressed=[_build_finding_row(history, finding) for finding in history.suppressed],
+        gaps=last.gaps,
+        gap_count=last.gap_count,
+        gate=scanner.deployment if scanner.has_gate else "",
+        interval_minutes=scanner.interval_minutes,
+        state_uri=history.state_uri,
+        is_logged="logged" in history.model_fields_set and not history.pending_events,
     )
 
 
-def _get_report_key(report: ScanReport) -> str:
-    # A scanner always stores the HTML page if findings are open.
-    if report.findings or report.exit_status == INCOMPLETE:
-        return build_html_key(build_report_key(report.stack_id, report.finished_at, report.scan_id))
-    return build_latest_key(report.stack_id)
-
-
-def build_row_from_report(last_report: ScanReport, *, now: datetime, owner: str = "") -> StackRow:
-    """Build the row of a stack that has a scan report but no finding history."""
-    empty = FindingHistory(
-        stack=last_report.stack,
-        region=last_report.region,
-        account=last_report.account,
-        source=last_report.source,
-    )
-    return build_row_from_history(
-        apply_scan(empty, ScanEvidence(last_report)), last_report, now=now, owner=owner
+def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
+    return FindingRow(
+        id=history.get_id(finding),
+        severity=finding.level,
+        state=finding.state,
+        logical_id=finding.logical_id,
+        path=finding.path,
+        type=finding.type,
+        construct_path=finding.construct_path,
+        rule=finding.rule,
+        first_seen=finding.first_seen,
+        author=finding.who.person if finding.who else "",
+        revertible=finding.revertible and bool(finding.type),
+        suppression=format_suppression(finding.suppression) if finding.suppression else "",
     )
 
 
-def build_unscanned_row(stack: StackId, problem: str, *, owner: str = "") -> StackRow:
-    """Build the row of a stack whose scan is missing. Like a failed scan, it has high severity.
+def build_unscanned_row(stack: StackId, problem: str) -> StackRow:
+    """Build the row of a stack that has no scan result. `problem` must already be redacted."""
+    region, name = to_json_value(stack.region), to_json_value(stack.name)
+    row = StackRow(account=stack.account, region=region, stack=name, source=stack.source)
+    return mark_not_scanned(row, problem)
 
-    Args:
-        stack: The stack that has no scan result.
-        problem: The reason, shown in the report. It must already be redacted.
-        owner: The stack's owner; empty if unknown.
-    """
-    return StackRow(
-        account=stack.account,
-        region=to_json_value(stack.region),
-        stack=to_json_value(stack.name),
-        source=stack.source,
-        owner=to_json_value(owner),
-        level=SeverityLevel.HIGH,
-        levels={SeverityLevel.HIGH: 1},
-        problem=to_json_value(problem),
-    )
+
+def mark_not_scanned(row: StackRow, problem: str) -> StackRow:
+    """Return the row with a problem, unless it has one. Like a failed scan, that counts as a high finding."""
+    if row.problem:
+        return row
+    levels = row.levels | {SeverityLevel.HIGH: row.levels.get(SeverityLevel.HIGH, 0) + 1}
+    level = next(level for level in SeverityLevel if level in levels)
+    return row.model_copy(update={"problem": to_json_value(problem), "level": level, "levels": levels})
 
 
 def build_fleet_report(
@@ -243,7 +307,7 @@ def build_fleet_report(
         unreadable=[*unreadable],
         unwatched=[*unwatched],
         destroyed=[
-            row.model_copy(update={"level": None, "levels": {}})
+            row.model_copy(update={"level": None, "levels": {}, "findings": [], "suppressed": []})
             for row in rows
             if row.destroyed_at >= days[0]
         ],
@@ -267,7 +331,7 @@ def _sum_daily_counts(rows: Iterable[StackRow], days: list[str]) -> dict[str, di
 
 
 def _get_sort_key(row: StackRow) -> tuple[Any, ...]:
-    rank = row.level.rank if row.level else len(SeverityLevel)
+    rank = row.level.rank if row.level else len(SeverityLevel) + (not row.suppressed)
     return rank, row.oldest_finding or "9", row.stack, row.account, row.region
 
 

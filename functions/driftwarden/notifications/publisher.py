@@ -33,13 +33,16 @@ from driftwarden.reports.history.lifecycle import (
     list_unattributed,
     restore_findings,
 )
+from driftwarden.reports.history.log import write_events
 from driftwarden.reports.history.model import (
     NOTHING_UNSAVED,
     SCAN_FAILURE_ID,
     FindingHistory,
     UnsavedUpdates,
 )
+from driftwarden.reports.history.outbox import queue_events
 from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
+from driftwarden.reports.storage.keys import SCAN_LOG
 from driftwarden.reports.storage.latest import check_latest_report
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -190,8 +193,10 @@ class ReportPublisher:
             self._record_error(alert_error, problems)
         alerted = alert_error is None if alert else None
         problems += dispatched.problems if dispatched else ()
+        logged = self._try(lambda: self._write_events(document, scan), problems) or ()
         saved = self._try(
-            lambda: self._record_deliveries(document, scan, dispatched, alerted=bool(alerted)), problems
+            lambda: self._record_deliveries(document, scan, dispatched, logged, alerted=bool(alerted)),
+            problems,
         )
         self._track_unsaved(document, scan, dispatched, alerted=bool(alerted), is_saved=bool(saved))
         return PublishResult(
@@ -225,11 +230,14 @@ class ReportPublisher:
 
         def update(history: FindingHistory) -> FindingHistory:
             nonlocal changes
-            history = restore_findings(history, self.unsaved.findings)
+            # The scan may reopen a finding whose end the gate or version 0.2.0 recorded.
+            history = queue_events(restore_findings(history, self.unsaved.findings))
+            once_suppressed = history.suppressed
             history = apply_attributions(apply_scan(history, evidence), actors)
             history = history.model_copy(update={"nested": sorted({*history.nested, *self.nested})})
             if self.owner is not None:
                 history = history.model_copy(update={"owner": self._redactor.sanitize_text(self.owner)})
+            history = queue_events(history, once_suppressed)
             changes = find_alertable_changes(
                 history,
                 document.finished_at,
@@ -255,15 +263,29 @@ class ReportPublisher:
             had_failed=_has_scan_failure(before), after=after, changes=replace(changes, closed=()), saved=None
         )
 
+    def _write_events(self, document: ScanReport, scan: _RecordedScan) -> list[str]:
+        """Log the saved events and return their names. The next scan derives unsaved ones again."""
+        pending = scan.after.pending_events if scan.saved else {}
+        write_events(self._bucket, SCAN_LOG, document.stack_id, pending)
+        return list(pending)
+
     def _record_deliveries(
-        self, document: ScanReport, scan: _RecordedScan, dispatched: DispatchResult | None, *, alerted: bool
+        self,
+        document: ScanReport,
+        scan: _RecordedScan,
+        dispatched: DispatchResult | None,
+        logged: Sequence[str],
+        *,
+        alerted: bool,
     ) -> VersionedHistory | None:
         def update(history: FindingHistory) -> FindingHistory:
+            pending = {name: body for name, body in history.pending_events.items() if name not in logged}
+            history = history.model_copy(update={"pending_events": pending})
             if alerted:
                 history = mark_sent(history, scan.changes, document.scan_id, document.finished_at)
             return dispatched.apply_to(history) if dispatched else history
 
-        if scan.saved and (alerted or (dispatched and dispatched.results)):
+        if scan.saved and (alerted or logged or (dispatched and dispatched.results)):
             return update_history(self._bucket, document.stack_id, scan.saved, update)
         return scan.saved
 

@@ -71,7 +71,9 @@ class StackCommands:
 
     def build_history_step(self) -> NextStep:
         """Return the step that lists the stack's tracked findings."""
-        return NextStep("To list the open findings", self._format("history"))
+        return NextStep(
+            "To list the open findings", format_cli_command(self.deployment, "status", self.ref.name)
+        )
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
         """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
@@ -100,8 +102,7 @@ class StackCommands:
         location = format_location(finding)
         name = shorten(location, _MAX_LOCATION_LENGTH)
         if finding.revertible and self.gate:
-            command = format_cli_command(self.gate, "revert", "request", finding.id, "--reason", _REASON)
-            yield NextStep(f"To ask an approver to undo {name}", command)
+            yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
         if finding.revertible:
             yield NextStep(
                 f"To undo {name} (shows a plan and asks first)",
@@ -140,6 +141,11 @@ class StackCommands:
             *SOURCE_ADVICE[self.ref.source].options,
             *self.options,
         )
+
+
+def format_revert_request(gate: str, finding_id: str) -> str:
+    """Return the command that asks the approvers of the deployment `gate` to revert a finding."""
+    return format_cli_command(gate, "revert", "request", finding_id, "--reason", _REASON)
 
 
 def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) -> tuple[str, ...]:

@@ -48,6 +48,7 @@ class MemoryAws:
         fault: Calls fail if `Operation key` starts with this. With the prefix `late `, only from the moment
             an alert is delivered.
         denied: The keys of the objects that may not be used.
+        reads: The keys of all GetObject requests.
     """
 
     def __init__(self) -> None:
@@ -58,6 +59,7 @@ class MemoryAws:
         self.fault = ""
         self.denied: set[str] = set()
         self.security_hub_states: list[str] = []
+        self.reads: list[str] = []
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         self._check_fault(operation, request)
@@ -84,10 +86,11 @@ class MemoryAws:
                 "Contents": [
                     {"Key": key, "ETag": _etag(body), "LastModified": datetime.now(UTC)}
                     for key, body in sorted(self.objects.items())
-                    if key.startswith(request.get("Prefix", ""))
+                    if key.startswith(request.get("Prefix", "")) and key > request.get("StartAfter", "")
                 ]
             }
         key = request["Key"]
+        self.reads += [key] if operation == "GetObject" else []
         if key in self.denied:
             raise _error("AccessDenied")
         body = self.objects.get(key)

@@ -241,7 +241,7 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
     gate.notify(plan)
     for url in gate.queues.values():
         assert gate.harness.sqs.list_queue_tags(QueueUrl=url)["Tags"] == {"login": SECRET}
-    payload = [json.dumps(gate.harness.report(key)) for key in gate.harness.stored()]
+    payload = [gate.harness.body(key) for key in gate.harness.stored()]
     everything = "".join(
         (*payload, json.dumps(gate.harness.alerts()), gate.harness.log(), gate.harness.printed())
     )

@@ -41,7 +41,6 @@ def test_init_lists_root_stacks_and_nested_secrets(
 def test_fleet_file_scans_the_source_that_it_names(run: CliRunner, tmp_path: Path) -> None:
     path = str(tmp_path / "config.toml")
     run("init", "Shop", "-o", path)
-    assert run("stacks", "--fleet", path).out == f"Shop ({REGION}, account {ACCOUNT}, CloudFormation)\n"
     (report,) = run("drift", "--all", "--fleet", path, "--json").reports
     assert [row["logicalId"] for row in report["drifted"]] == ["Queue"]
 

@@ -4,23 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import boto3
 import pytest
 
-from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
 from driftwarden.fleet.sources import read_sources
-from driftwarden.reports.builder import build_scan_report
-from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.stack import scan_stacks
-from driftwarden.secrets import Redactor
-from driftwarden.state.store import StateStore
 from tests.support.cloudformation import FakeCloudFormation
 from tests.unit.cli.conftest import ACCOUNT, REGION, CliRunner, build_queue_state, create_queue, put_state
 
@@ -112,25 +104,6 @@ def test_finding_keys_differ_by_account(run: CliRunner, two_accounts: None, flee
     assert actual[0]["key"] != actual[1]["key"]
 
 
-def test_stacks_are_listed_with_account_and_owner(
-    run: CliRunner, two_accounts: None, fleet_file: FleetFile
-) -> None:
-    result = run("stacks", "--fleet", fleet_file(BOTH))
-    assert result.out.splitlines() == [
-        f"Billing ({REGION}, account {ACCOUNT}, team-platform)",
-        f"Shop ({REGION}, account {ACCOUNT}, team-platform)",
-        f"Shop ({REGION}, account {OTHER}, team-shop)",
-    ]
-    rows = run("stacks", "Shop", "--fleet", fleet_file(BOTH), "--json").reports
-    assert rows[1] == {
-        "stack": "Shop",
-        "region": REGION,
-        "account": OTHER,
-        "owner": "team-shop",
-        "source": "cdkd",
-    }
-
-
 def test_deployment_config_works_as_fleet_file(
     run: CliRunner, two_accounts: None, fleet_file: FleetFile
 ) -> None:
@@ -189,8 +162,8 @@ def test_overlapping_fleets_list_stack_once(
     run: CliRunner, two_accounts: None, fleet_file: FleetFile
 ) -> None:
     overlapping = '[[fleets]]\ninclude = ["Shop"]\nowner = "first"\n[[fleets]]\nowner = "second"\n'
-    rows = run("stacks", "--fleet", fleet_file(overlapping), "--json").reports
-    assert [(row["stack"], row["owner"]) for row in rows] == [("Shop", "first"), ("Billing", "second")]
+    rows = run("drift", "--all", "--fleet", fleet_file(overlapping), "--json").reports
+    assert [row["stack"] for row in rows] == ["Shop", "Billing"]
 
 
 def test_duplicate_state_warns_and_uses_first(
@@ -248,52 +221,3 @@ def test_config_error_includes_line(fleet_file: FleetFile, text: str, message: s
     with pytest.raises(ConfigurationError, match=r"fleets\.toml") as failure:
         read_sources(Path(fleet_file(text)))
     assert message in str(failure.value)
-
-
-class TestFleetReport:
-    @pytest.fixture
-    def reports_bucket(self, two_accounts: None) -> str:
-        """A bucket with the latest reports of both accounts."""
-        boto3.client("s3").create_bucket(Bucket="reports")
-        now = datetime.now(UTC)
-        for role, name in ((None, "Shop"), (None, "Billing"), (ROLE, "Shop")):
-            clients = Clients(role_arn=role)
-            (report,) = scan_stacks([StateStore(clients).load(StackRef(name, REGION))], clients)
-            scan = ScanMetadata(scan_id="one", account=clients.account_id, started=now)
-            document = build_scan_report(report, scan=scan, finished=now, redactor=Redactor())
-            ReportBucket(Clients(), "reports").store_latest(document)
-        return "reports"
-
-    def test_lists_unwatched_stacks_buckets_and_accounts(
-        self, run: CliRunner, reports_bucket: str, fleet_file: FleetFile
-    ) -> None:
-        put_state("Forgotten", {"Queue": build_queue_state("q")})
-        boto3.client("s3").create_bucket(Bucket="cdkd-state-of-somebody")
-        boto3.client("organizations").create_organization(FeatureSet="ALL")
-        response = boto3.client("organizations").create_account(AccountName="sandbox", Email="a@example.com")
-        report = run(
-            "index", "--reports-bucket", reports_bucket, "--fleet", fleet_file(BOTH), "--json"
-        ).reports
-        rows = [(row["account"], row["stack"], row["owner"], row.get("level")) for row in report["stacks"]]
-        assert rows == [
-            (OTHER, "Shop", "team-shop", "medium"),
-            (ACCOUNT, "Billing", "team-platform", None),
-            (ACCOUNT, "Shop", "team-platform", None),
-        ]
-        assert [(item["kind"], item["name"]) for item in report["unwatched"]] == [
-            ("stack", "Forgotten"),
-            ("bucket", "cdkd-state-of-somebody"),
-            ("account", "sandbox"),
-        ]
-        assert report["unwatched"][2]["account"] == response["CreateAccountStatus"]["AccountId"]
-        assert report["unreadable"] == []
-
-    def test_lists_unreadable_source(
-        self, run: CliRunner, reports_bucket: str, fleet_file: FleetFile
-    ) -> None:
-        missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
-        result = run("index", "--reports-bucket", reports_bucket, "--fleet", fleet_file(missing_fleet + BOTH))
-        assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in result.out
-
-    def test_requires_reports_location(self, run: CliRunner) -> None:
-        assert "pass --reports-bucket" in run("index").err

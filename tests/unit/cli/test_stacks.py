@@ -1,10 +1,12 @@
-"""`driftwarden stacks` and stack name patterns."""
+"""Stack listings and stack name patterns."""
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
-from tests.unit.cli.conftest import REGION, CliRunner, build_queue_state, create_queue, put_state
+from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 
 @pytest.fixture(autouse=True)
@@ -13,15 +15,16 @@ def three_stacks(aws: None) -> None:
         put_state(name, {"Queue": build_queue_state(create_queue(name))})
 
 
-def test_lists_stacks_with_region(run: CliRunner) -> None:
-    result = run("stacks")
-    assert (result.status, result.err) == (0, "")
-    assert result.out.splitlines() == [f"{name} ({REGION})" for name in ("Billing", "Shop-api", "Shop-web")]
+def test_status_without_a_deployment_lists_the_stacks_as_unwatched(run: CliRunner) -> None:
+    result = run("status", "Shop-*")
+    assert (result.status, "`driftwarden drift --all`" in result.err) == (1, True)
+    assert re.findall(r"not watched .* (Shop-\w+|Billing)", result.out) == ["Shop-api", "Shop-web"]
+    assert "nothing is known about drift" in result.out
 
 
-def test_json_output(run: CliRunner) -> None:
-    result = run("stacks", "Shop-*", "--json")
-    assert result.reports == [{"stack": f"Shop-{end}", "region": REGION} for end in ("api", "web")]
+@pytest.mark.parametrize("command", ["index", "stacks"])
+def test_removed_command_names_its_replacement(run: CliRunner, command: str) -> None:
+    assert "driftwarden status" in run(command).err
 
 
 def test_reports_follow_argument_order(run: CliRunner) -> None:

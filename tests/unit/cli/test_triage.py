@@ -1,4 +1,4 @@
-"""`driftwarden history`, `explain`, `index`, `--format` and `--fail-on`."""
+"""`driftwarden history`, `explain`, `status`, `--format` and `--fail-on`."""
 
 from __future__ import annotations
 
@@ -64,6 +64,7 @@ def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
         region="us-east-1",
         account="123456789012",
         updated_at="2026-03-03T08:00:00Z",
+        scanned_at=f"{day}T00:00:00Z",
         findings=[replace(f, key=compute_finding_key(stack_id, f.logical_id, f.path)) for f in findings],
         days={day: "critical"},
     )
@@ -81,37 +82,21 @@ def reports(run: CliRunner) -> None:
 
 
 class TestHistory:
-    def test_open_findings_come_first_with_their_age(self, run: CliRunner) -> None:
-        save_stack_history(
-            "Shop",
-            build_tracked_finding("Old", SeverityLevel.CRITICAL, FindingState.RESOLVED),
-            build_tracked_finding(),
-        )
+    def test_unknown_stack_is_an_error(self, run: CliRunner) -> None:
         result = run("history", "Shop", "--reports-bucket", "reports")
-        lines = result.out.splitlines()
-        assert (result.status, result.err) == (0, "")
-        assert lines.index("  OPEN") < lines.index("  CLOSED")
-        assert "    high: Queue (AWS::SQS::Queue) VisibilityTimeout [D-QUEUE]" in lines
-        expected = "persisting since 2026-03-02T08:00:00Z, first seen 2026-03-01T08:00:00Z, seen 6 times"
-        assert any(expected in line for line in lines)
+        assert (result.status, "No known stack matches Shop" in result.err) == (1, True)
 
-    def test_json_output(self, run: CliRunner) -> None:
-        save_stack_history("Shop", build_tracked_finding())
-        result = run("history", "Shop", "--json", "--reports-bucket", "reports")
-        assert [item["state"] for item in json.loads(result.out)["findings"]] == ["persisting"]
-
-    def test_missing_history(self, run: CliRunner) -> None:
-        result = run("history", "Shop", "--reports-bucket", "reports")
-        assert "finding history is missing" in result.out
-
-    def test_missing_bucket_is_error(self, run: CliRunner) -> None:
-        result = run("history", "Shop", "--reports-bucket", "nowhere")
+    @pytest.mark.parametrize("command", ["history", "status"])
+    def test_missing_bucket_is_error(self, run: CliRunner, command: str) -> None:
+        result = run(command, "Shop", "--reports-bucket", "nowhere")
         assert result.status == 1
         assert "nowhere" in result.err
 
-    def test_names_cannot_forge_a_line(self, run: CliRunner) -> None:
+    @pytest.mark.parametrize("command", ["history", "status"])
+    def test_names_cannot_forge_a_line(self, run: CliRunner, command: str) -> None:
         save_stack_history("Shop", build_tracked_finding(EVIL))
-        assert "\x1b" not in run("history", "Shop", "--reports-bucket", "reports").out
+        output = run(command, "Shop", "--reports-bucket", "reports").out
+        assert ("VisibilityTimeout" in output, "\x1b" in output) == (True, False)
 
 
 class TestExplain:
@@ -191,16 +176,16 @@ class TestExplain:
         assert "Queue" in result.err
 
 
-class TestIndex:
+class TestStatusPage:
     def test_sorts_stacks_by_severity(self, run: CliRunner, tmp_path: Path) -> None:
         save_stack_history("Shop", build_tracked_finding())
         save_stack_history("Quiet")
         save_stack_history("Billing", build_tracked_finding(level=SeverityLevel.CRITICAL))
         page = tmp_path / "index.html"
-        result = run("index", "--reports-bucket", "reports", "-o", str(page))
+        result = run("status", "--format", "html", "--reports-bucket", "reports", "-o", str(page))
         assert result.status == 0
         text = page.read_text(encoding="utf-8")
-        order = [text.index(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
+        order = [text.rindex(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
         assert order == sorted(order)
         assert "1 critical" in text
         assert "nothing open" in text
@@ -208,12 +193,15 @@ class TestIndex:
 
     def test_escapes_hostile_names(self, run: CliRunner) -> None:
         save_stack_history(EVIL, build_tracked_finding(EVIL))
-        text = run("index", "--reports-bucket", "reports").out
+        text = run("status", "--format", "html", "--reports-bucket", "reports").out
         assert "&lt;img src=x" in text
         assert "<img" not in text
 
     def test_no_stacks(self, run: CliRunner) -> None:
-        assert "No stack has been scanned yet." in run("index", "--reports-bucket", "reports").out
+        assert (
+            "No stack has been scanned yet."
+            in run("status", "--format", "html", "--reports-bucket", "reports").out
+        )
 
 
 class TestFormats:

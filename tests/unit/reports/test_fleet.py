@@ -18,11 +18,14 @@ from driftwarden.fleet.report import (
     UnreadableSource,
     UnwatchedItem,
     build_fleet_report,
-    build_row_from_history,
-    build_row_from_report,
+    build_row,
     build_unscanned_row,
     render_schema,
 )
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.evidence import ScanEvidence
+from driftwarden.reports.history.lifecycle import apply_scan
+from driftwarden.reports.history.model import FindingHistory
 from tests.unit.reports.html_assertions import (
     ParsedPage,
     assert_accessible,
@@ -51,19 +54,23 @@ def _make_row(stack: str, level: SeverityLevel | None = None, **more: object) ->
     )
 
 
+def _build_row_of_scan(scan: ScanReport, owner: str = "") -> StackRow:
+    empty = FindingHistory(stack=scan.stack, region=scan.region, owner=owner)
+    return build_row(apply_scan(empty, ScanEvidence(scan)))
+
+
 @pytest.fixture
-def report(timeline: ScanTimeline, document: Factory, failure_report: Factory) -> FleetReport:
+def report(document: Factory, failure_report: Factory) -> FleetReport:
     """Build a report with drifted, clean, failed and unscanned stacks, plus discovery gaps."""
-    timeline.scan(make_drifted(), make_critical())
-    last = document(make_drifted(), make_critical(), make_clean(), finished=timeline.now)
+    last = document(make_drifted(), make_critical(), make_clean(), finished=START + HOUR)
     failed = failure_report(
         StateUnreadable(f"{HOSTILE_TEXT} is no state"), ref=StackRef("Broken", "us-east-1")
     )
     return build_fleet_report(
         [
-            build_row_from_report(failed, now=NOW, owner=HOSTILE_TEXT),
+            _build_row_of_scan(failed, HOSTILE_TEXT),
             _make_row("Fine", resources=3, checked=3, scannedAt="2026-03-01T00:00:00Z"),
-            build_row_from_history(timeline.history, last, now=NOW, owner="team-shop"),
+            _build_row_of_scan(last, "team-shop"),
             build_unscanned_row(StackId("2", "eu-west-1", "Lost"), "the role cannot be assumed"),
         ],
         now=NOW,
@@ -92,14 +99,14 @@ def test_row_has_severity_age_coverage_and_owner(report: FleetReport) -> None:
 
 
 def test_incomplete_scan_is_not_good(document: Factory) -> None:
-    row = build_row_from_report(document(make_clean(), make_unread("Db"), finished=START), now=NOW)
+    row = _build_row_of_scan(document(make_clean(), make_unread("Db"), finished=START))
     assert (row.level, row.exit_status, row.checked, row.resources) == (SeverityLevel.HIGH, 2, 1, 2)
 
 
 def test_oldest_finding_time_survives_changes(timeline: ScanTimeline) -> None:
     timeline.scan(make_drifted())
     timeline.scan(make_drifted(aws=90), after=5 * HOUR)
-    assert build_row_from_history(timeline.history, None, now=NOW).oldest_finding == "2026-03-01T01:00:00Z"
+    assert build_row(timeline.history).oldest_finding == "2026-03-01T01:00:00Z"
 
 
 def test_report_matches_schema(report: FleetReport) -> None:
@@ -115,9 +122,7 @@ def test_chart_counts_findings_between_scans_until_the_stack_is_destroyed(timeli
     destroyed_row = _make_row(
         "Gone", SeverityLevel.LOW, dailyCounts={"2025-01-01": {"low": 3}}, destroyedAt="2026-03-02T08:00:00Z"
     )
-    report = build_fleet_report(
-        [build_row_from_history(timeline.history, None, now=now), destroyed_row], now=now
-    )
+    report = build_fleet_report([build_row(timeline.history), destroyed_row], now=now)
     assert json.loads(json.dumps(list(report.daily_counts.values())[-5:])) == [
         {"low": 3},
         {"critical": 1, "medium": 1, "low": 3},
@@ -154,6 +159,8 @@ class TestHtmlPage:
 
     def test_counts_omitted_stacks(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(fleet_pages, "MAX_ROWS", 2)
+        report.stacks[0].findings.append(report.stacks[0].findings[0])
+        assert "1 more are not shown" in render_fleet_page(report, "#{}".format).decode()
         assert (
             "2 more stacks are in the JSON document, 1 of them with findings"
             in render_fleet_page(report, "#{}".format).decode()

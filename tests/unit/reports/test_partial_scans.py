@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from datetime import timedelta
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from driftwarden.core.model import Outcome
-from driftwarden.fleet.report import build_row_from_history
+from driftwarden.fleet.report import build_row
 from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history import store as history_store
@@ -19,7 +18,6 @@ from driftwarden.secrets.redact import Redactor
 from tests.support.report_builders import ScannedResource
 from tests.unit.reports.timelines import (
     HOUR,
-    START,
     Factory,
     ScanTimeline,
     get_logical_ids,
@@ -117,10 +115,7 @@ def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
         full_scan_time,
         True,
     )
-    assert (
-        build_row_from_history(timeline.history, None, now=START + timedelta(days=1)).scanned_at
-        == full_scan_time
-    )
+    assert build_row(timeline.history).scanned_at == full_scan_time
 
 
 @pytest.fixture

@@ -8,9 +8,8 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from typing import Final
 
-from driftwarden.cli.commands.session import FAILED, CommandSession
+from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.errors import DriftwardenError, StateNotFound
-from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.listing import list_source_stacks
@@ -56,42 +55,6 @@ class SourceListing:
     def state_uri(self) -> str:
         """S3 URI of the state prefix."""
         return format_s3_uri(self.session.store.control.bucket.name, self.source.state_prefix)
-
-
-def list_fleet(fleet: FleetContext, names: Sequence[str]) -> int:
-    """Print the stacks, one per line or as a JSON array of {stack, region, account, owner, source}.
-
-    Returns:
-        The exit code: 1 if a state source could not be listed, otherwise 0.
-    """
-    listings = list_sources(fleet)
-    errors = list(find_listing_errors(listings))
-    for error in errors:
-        fleet.session.out.warn(error)
-    out, rows = fleet.session.out, []
-    for listing in select_fleet_stacks(listings, names):
-        account = listing.session.clients.account_id
-        for ref in listing.refs:
-            owner = listing.source.get_owner(ref.name)
-            rows.append(
-                {
-                    "stack": ref.name,
-                    "region": ref.region,
-                    "account": account,
-                    "owner": owner,
-                    "source": ref.source.value,
-                }
-            )
-            if not out.json:
-                owner_suffix = f", {format_untrusted(owner)}" if owner else ""
-                source_suffix = "" if ref.source == SourceKind.CDKD else ", CloudFormation"
-                out.print_line(
-                    f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)}, "
-                    f"account {account}{source_suffix}{owner_suffix})"
-                )
-    if out.json:
-        out.print_json(rows)
-    return FAILED if errors else CLEAN
 
 
 def list_sources(fleet: FleetContext) -> list[SourceListing]:

@@ -19,6 +19,13 @@ def parse_timestamp(text: str) -> datetime:
     return datetime.fromisoformat(text)
 
 
+def format_age(since: str, now: str) -> str:
+    """Format the time between two timestamps in its largest unit, such as `45m`, `3h` or `12d`."""
+    minutes = max(parse_timestamp(now) - parse_timestamp(since), timedelta(0)) // timedelta(minutes=1)
+    hours, days = minutes // 60, minutes // (24 * 60)
+    return f"{days}d" if days else f"{hours}h" if hours else f"{minutes}m"
+
+
 def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
     """Return whether `interval` has passed. A `since` in the future is corrupt and counts as passed.
 

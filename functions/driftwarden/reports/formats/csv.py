@@ -5,8 +5,8 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
 
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -45,15 +45,22 @@ _MAX_CELL_LENGTH: Final = 32_000
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
-    """Render one row per finding or gap, with the byte-order mark that Excel needs to detect UTF-8."""
+    """Render one row per finding or gap."""
+    return render_table(COLUMNS, (_build_cells(entry) for scan in scans for entry in build_entries(scan)))
+
+
+def render_table(columns: Sequence[str], rows: Iterable[Mapping[str, str]]) -> bytes:
+    """Render rows, keyed by column, with the byte-order mark that Excel needs to detect UTF-8."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
-    writer.writerow(COLUMNS)
-    for entry in (entry for scan in scans for entry in build_entries(scan)):
-        cells = entry | {name: dumps(entry[name]).decode() for name in SIDES if name in entry}
-        cells["controls"] = " ".join(entry.get("controls", ()))
-        writer.writerow(_escape_cell(cells.get(name, "")) for name in COLUMNS)
+    writer.writerow(columns)
+    writer.writerows((_escape_cell(row.get(name, "")) for name in columns) for row in rows)
     return b"\xef\xbb\xbf" + text.getvalue().encode()
+
+
+def _build_cells(entry: dict[str, Any]) -> dict[str, Any]:
+    values = {name: dumps(entry[name]).decode() for name in SIDES if name in entry}
+    return entry | values | {"controls": " ".join(entry.get("controls", ()))}
 
 
 def _escape_cell(text: str) -> str:

@@ -22,6 +22,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
 from driftwarden.reports.history.coverage import track_coverage
 from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
+from driftwarden.reports.history.last_scan import summarize_scan
 from driftwarden.reports.history.model import (
     COVERAGE_GAP_ID,
     END_REASONS,
@@ -79,6 +80,9 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "findings": findings,
             "suppressed": _list_suppressed(before, evidence),
             "scanned_at": before.scanned_at if document.is_partial else now,
+            "last_scan": before.last_scan
+            if document.is_partial and not document.error
+            else summarize_scan(document),
             "state_uri": state.location if (state := document.state) else before.state_uri,
             "destroyed_at": (before.destroyed_at or now) if document.destroyed else "",
         }
@@ -265,6 +269,7 @@ def _convert_finding(finding: Finding, evidence: ScanEvidence) -> TrackedFinding
         type=finding.resource_type,
         construct_path=document.get_identifiers(finding).get("constructPath", ""),
         kind=finding.kind,
+        revertible=finding.revertible,
         is_drift=counts_as_drift(finding, document.policy),
         expectation=None
         if finding.suppression

@@ -15,7 +15,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.reports.display import format_suppression
-from driftwarden.reports.document import Notice
+from driftwarden.reports.document import Notice, ScannerInfo
 from driftwarden.reports.records import Record, StoredActor, StoredSuppression
 
 FLAPPING_THRESHOLD: Final = 3
@@ -57,6 +57,7 @@ END_REASONS: Final = {
 }
 
 _Date = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d$")]
+_EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
 
@@ -142,6 +143,7 @@ class TrackedFinding:
     who: StoredActor | None = None
     from_snapshot: bool = False
     is_drift: bool = True
+    revertible: bool = True
     awaits_deployment: bool = False
     expectation: Annotated[Expectation, Record()] | None = None
     suppression: StoredSuppression | None = None
@@ -195,6 +197,27 @@ class UnsavedUpdates(ExtensibleModel):
 NOTHING_UNSAVED: Final = UnsavedUpdates()
 
 
+class LastScan(ExtensibleModel):
+    """What `status` shows of the last full or failed scan, so that it need not read the report.
+
+    Attributes:
+        resources: Number of resources; None if the scan failed.
+        checked: Number of those that were fully compared.
+        problem: Why the scan failed.
+        gaps: The first resources and values that were not compared, of `gap_count`.
+        report_key: Key of the report: its HTML page if it has findings, otherwise the JSON.
+    """
+
+    exit_status: Literal[0, 1, 2] | None = None
+    resources: int | None = None
+    checked: int | None = None
+    problem: str = ""
+    gaps: list[str] = Field(default=[])
+    gap_count: int = 0
+    report_key: str = ""
+    scanner: ScannerInfo | None = None
+
+
 class FindingHistory(VersionedModel):
     """The open and recently closed findings of a stack.
 
@@ -220,6 +243,9 @@ class FindingHistory(VersionedModel):
         revision: The stack's revision in the last full scan, if its change events arrived then.
         expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
         unreported_edits: When a full scan found an edit whose event has not arrived, by logical id.
+        logged: What the event log says about each finding, by key (see `outbox.py`).
+        pending_events: JSON Lines that the event log may still lack, by `{day}/{name}`.
+        event_batches: Number of updates that produced events.
     """
 
     schema_version: Literal[3] = 3
@@ -249,11 +275,18 @@ class FindingHistory(VersionedModel):
     revision: str = ""
     expires_on: str = ""
     unreported_edits: dict[str, Timestamp] = Field(default={})
+    last_scan: LastScan | None = None
+    logged: dict[str, str] = Field(default={})
+    pending_events: dict[_EventsName, str] = Field(default={})
+    event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
+
+    @property
+    def stack_id(self) -> StackId:
+        return StackId(self.account, self.region, self.stack, self.source)
 
     def get_id(self, finding: TrackedFinding) -> str:
         """Return the id that names one of the findings in commands."""
-        stack = StackId(self.account, self.region, self.stack, self.source)
-        return compute_finding_id(stack, finding.logical_id, finding.path)
+        return compute_finding_id(self.stack_id, finding.logical_id, finding.path)
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

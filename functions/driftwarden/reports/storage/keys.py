@@ -8,7 +8,9 @@ from urllib.parse import quote, unquote
 from driftwarden.core.model import StackId, StackRef
 
 ACCOUNTS: Final = "accounts/"
+EVENTS: Final = "events/"
 FLEETS: Final = "fleets/"
+GATE_LOG: Final = f"{EVENTS}gate/"
 HISTORIES: Final = "findings/"
 LATEST: Final = "latest/"
 OWNERSHIP: Final = "ownership/"
@@ -16,6 +18,7 @@ PAGES: Final = "pages/"
 REPORTS: Final = "reports/"
 RESOURCE_INDEXES: Final = "names/"
 RUNS: Final = "runs/"
+SCAN_LOG: Final = f"{EVENTS}scan/"
 _STACK_PATH_SEGMENTS: Final = 3
 
 
@@ -50,6 +53,11 @@ def build_latest_key(stack: StackId) -> str:
 def build_history_key(stack: StackId) -> str:
     """Return the key of a stack's finding history."""
     return f"{HISTORIES}{build_stack_path(stack)}.json"
+
+
+def build_log_key(prefix: str, day: str, stack: StackId, name: str) -> str:
+    """Return `{prefix}{day}/{account}/{region}/{stack}/{name}.jsonl`, an object of the event log."""
+    return f"{prefix}{day}/{build_stack_path(stack)}/{name}.jsonl"
 
 
 def build_snapshot_key(stack: StackId) -> str:

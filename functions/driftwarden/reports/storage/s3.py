@@ -82,16 +82,15 @@ class ReportBucket:
             if (stack := parse_stack_key(entry["Key"], prefix)) is not None
         }
 
-    def list_objects(self, prefix: str) -> Iterator[dict[str, Any]]:
-        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix.
+    def list_objects(self, prefix: str, start_after: str = "") -> Iterator[dict[str, Any]]:
+        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix, in the order of their keys.
 
         Raises:
             PublishError: A request failed.
         """
+        params = self.bucket_params | ({"StartAfter": start_after} if start_after else {})
         try:
-            for page in self.client.get_paginator("list_objects_v2").paginate(
-                **self.bucket_params, Prefix=prefix
-            ):
+            for page in self.client.get_paginator("list_objects_v2").paginate(**params, Prefix=prefix):
                 yield from page.get("Contents", [])
         except AWS_ERRORS as error:
             raise self.build_error("ListObjectsV2", prefix, error) from error

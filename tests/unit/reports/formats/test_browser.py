@@ -10,9 +10,12 @@ import pytest
 
 from driftwarden.core.model import StackId
 from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import StackRow, build_fleet_report, build_unscanned_row
+from driftwarden.fleet.report import build_fleet_report, build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
+from driftwarden.reports.history.evidence import ScanEvidence
+from driftwarden.reports.history.lifecycle import apply_scan
+from driftwarden.reports.history.model import FindingHistory
 from tests.support.report_fixtures import FINISHED
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
@@ -40,7 +43,7 @@ def test_pages_fit_and_filter_without_csp_violations(
     scan: ScanReport, hostile: ScanReport, tmp_path: Path
 ) -> None:
     rows = [
-        StackRow(account=scan.account, region=scan.region, stack="Orders" * 20, report_key="report.html"),
+        build_row(apply_scan(FindingHistory(stack="Shop" * 30, region=scan.region), ScanEvidence(scan))),
         build_unscanned_row(StackId(scan.account, scan.region, hostile.stack), "x" * 300),
     ]
     (tmp_path / "index.html").write_bytes(render_fleet_page(build_fleet_report(rows, now=FINISHED), str))
@@ -61,6 +64,6 @@ def test_pages_fit_and_filter_without_csp_violations(
     )
     assert "CONSOLE" not in process.stderr
     assert json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0]) == 2 * [
-        {"overflow": 0, "filter": True, "rows": 2, "matches": 1},
+        {"overflow": 0, "filter": True, "rows": 2 + len(rows[0].findings), "matches": 1},
         {"overflow": 0, "filter": True, "rows": 6, "matches": 2},
     ]

@@ -1,0 +1,108 @@
+"""The `history` command: the event log, across stacks and time."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from typing import Final
+
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.table import format_table
+from driftwarden.core.model import StackId
+from driftwarden.fleet.collect import StoredResults, load_summaries
+from driftwarden.fleet.filters import StackFilter
+from driftwarden.reports.history.event import FindingEvent
+from driftwarden.reports.history.log import LogObject, list_log
+from driftwarden.reports.history.outbox import queue_events
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_DEFAULT_RANGE: Final = timedelta(days=30)
+_MAX_WORKERS: Final = 16
+_COLUMNS: Final = ("time", "event", "severity", "id", "account", "region", "stack", "finding", "by", "detail")
+
+
+def print_history(
+    session: CommandSession, bucket: ReportBucket, selection: StackFilter, since: str, until: str
+) -> int:
+    """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes."""
+    if not (selection.names or since or until):
+        since = (datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat()
+    events = _load_events(session, bucket, selection, since[:10], until[:10] or "~")
+    # The gate's events have no construct path.
+    ids = {e.finding_id for e in events if selection.matches(e.stack_id, e.finding_id, e.construct_path)}
+    events = [
+        event
+        for event in sorted(events, key=lambda event: event.occurred_at)
+        if event.finding_id in ids and since <= event.occurred_at and event.occurred_at[: len(until)] <= until
+    ]
+    if session.out.json:
+        session.out.print_json({"since": since, "until": until, "events": [e.to_dict() for e in events]})
+        return 0
+    session.out.print_lines(format_table(_COLUMNS, list(map(_build_cells, events))))
+    period = "".join(f" {word} {time}" for word, time in (("since", since), ("until", until)) if time)
+    session.out.print_line(f"{len(events):,} event(s){period}.")
+    return 0
+
+
+def _load_events(
+    session: CommandSession, bucket: ReportBucket, selection: StackFilter, first_day: str, last_day: str
+) -> list[FindingEvent]:
+    """Load the logged events, and those that are only in the finding histories so far."""
+    results = StoredResults(bucket)
+    cached = results.select_current(
+        row for report in load_summaries(bucket).values() for row in report.stacks
+    )
+    stacks = selection.select_stacks(results.modified)
+    unlogged = [
+        stack
+        for stack in stacks
+        if not (stack in cached and cached[stack].is_logged) and f"{results.modified[stack]:%F}" >= first_day
+    ]
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        pending = list(pool.map(partial(_load_pending, session, bucket), unlogged))
+        events = {item: found for objects in pending for item, found in objects.items()}
+        # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
+        objects = [
+            item for log in (SCAN_LOG, GATE_LOG) for item in list_log(bucket, log, first_day, last_day)
+        ]
+        objects = [item for item in objects if item.stack in stacks]
+        events.update(zip(objects, pool.map(lambda item: item.load(bucket), objects), strict=True))
+    # Within one second, scans come before the gate, and each writer's names are in order.
+    return [e for item in sorted(events, key=lambda i: (i.prefix == GATE_LOG, i.name)) for e in events[item]]
+
+
+def _load_pending(
+    session: CommandSession, bucket: ReportBucket, stack: StackId
+) -> dict[LogObject, list[FindingEvent]]:
+    stored = load_history(bucket, stack)
+    if stored.error:
+        session.out.warn(f"the finding history of {stack.name} {stored.error}. Events may be missing.")
+    pending = {}
+    for path, body in queue_events(stored.history).pending_events.items():
+        day, name = path.split("/")
+        item = LogObject(SCAN_LOG, day, stack, name)
+        pending[item] = list(item.parse(body.encode()))
+    return pending
+
+
+def _build_cells(event: FindingEvent) -> dict[str, str]:
+    details = (
+        event.reason,
+        event.expires and f"until {event.expires}",
+        event.plan_id and f"plan {event.plan_id[:12]}",
+    )
+    return {
+        "time": event.occurred_at,
+        "event": event.event,
+        "severity": event.severity or "",
+        "id": event.finding_id,
+        "account": event.account,
+        "region": event.region,
+        "stack": event.stack,
+        "finding": f"{event.construct_path or event.logical_id}:{event.path}".removesuffix(":"),
+        "by": event.actor,
+        "detail": "; ".join(filter(None, details)),
+    }

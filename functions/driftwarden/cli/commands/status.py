@@ -1,0 +1,230 @@
+"""The `status` command: what is drifted now, and what is not known, across all stacks."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Any, Final
+
+from driftwarden.cli.commands.session import FAILED, CommandSession
+from driftwarden.cli.table import format_table
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.timestamps import format_age
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.fleet.deployment import find_deployment
+from driftwarden.fleet.download import download_pages
+from driftwarden.fleet.filters import StackFilter
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import FindingRow, FleetReport, StackRow, UnreadableSource, build_fleet_report
+from driftwarden.fleet.sources import StateSource
+from driftwarden.fleet.status import EstateStatus, check_account, load_status
+from driftwarden.remediation.approval.event_log import list_open_requests
+from driftwarden.reports.formats.csv import render_table
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_TEXT_COLUMNS: Final = (
+    "severity",
+    "id",
+    "age",
+    "status",
+    "account",
+    "region",
+    "stack",
+    "finding",
+    "author",
+    "detail",
+)
+_CSV_COLUMNS: Final = (
+    *_TEXT_COLUMNS,
+    "source",
+    "owner",
+    "logicalId",
+    "type",
+    "rule",
+    "firstSeen",
+    "scannedAt",
+)
+
+
+def print_status(session: CommandSession, output_format: str, options: Mapping[str, Any]) -> int:
+    """Print the status in one of the formats `text`, `json`, `csv` and `html`.
+
+    Args:
+        session: The command's clients and output.
+        output_format: The format.
+        options: The command's parsed options.
+
+    Returns:
+        Exit code 0 even if stacks have drifted, or 1 without a deployment. All stacks are then unwatched.
+    """
+    now, clients, out = datetime.now(UTC), session.clients, session.out
+    reports, status = _load(session, options, now)
+    state = StateSource(
+        state_bucket=options["state_bucket"],
+        state_prefix=options["state_prefix"],
+        include=(),
+        is_required=False,
+    )
+    check_account(status, clients, state, {clients.region, *options["regions"]}, options["deployment"])
+    requests = {
+        event.finding_id: f"revert requested, plan {event.plan_id[:12]}"
+        for event in (list_open_requests(reports, now) if reports else ())
+    }
+    report = _build_report(session, status, requests, options, now)
+    rows = list(
+        _iter_cells(report, suppressed=options["show_suppressed"], verbose=options["verbose"] or not reports)
+    )
+    file = Path(options["output"]) if options["output"] else None
+    if output_format == "text":
+        lines = [*format_table(_TEXT_COLUMNS, rows), *_summarize(report)]
+        if file:
+            out.write_document((f"{line.text}\n".encode() for line in lines), file)
+        else:
+            out.print_lines(lines)
+    elif output_format == "csv":
+        out.write_document([render_table(_CSV_COLUMNS, rows)], file)
+    elif output_format == "json":
+        out.write_document([report.to_json_bytes()], file)
+    elif reports and file and (file.is_dir() or options["output"].endswith(("/", os.sep))):
+        out.print_line(f"Open {download_pages(report, reports, file).resolve().as_uri()}")
+    else:
+        out.write_document([render_fleet_page(report, reports.get_url if reports else str)], file)
+    return 0 if reports else FAILED
+
+
+def _load(
+    session: CommandSession, options: Mapping[str, Any], now: datetime
+) -> tuple[ReportBucket | None, EstateStatus]:
+    if name := options["reports_bucket"]:
+        reports = ReportBucket(session.clients, name)
+        return reports, load_status(reports, None, now)
+    try:
+        deployment = find_deployment(session.clients, options["deployment"])
+    except ConfigurationError as error:
+        advice = (
+            "You can also pass --reports-bucket. To scan without a deployment, run `driftwarden drift --all`."
+        )
+        session.out.print_error(f"{error} {advice}")
+        return None, EstateStatus(unreadable=[UnreadableSource(source="the deployment", reason=str(error))])
+    return deployment.reports, load_status(deployment.reports, deployment, now)
+
+
+def _build_report(
+    session: CommandSession,
+    status: EstateStatus,
+    requests: Mapping[str, str],
+    options: Mapping[str, Any],
+    now: datetime,
+) -> FleetReport:
+    """Apply the filters. A severity never hides a stack whose state is unknown."""
+    selection = StackFilter(options["names"], options["regions"], options["source"])
+    unwatched = {
+        StackId(i.account, i.region, i.name, i.source): i for i in status.unwatched if i.kind == "stack"
+    }
+    stacks = selection.select_stacks({*unwatched, *(row.stack_id for row in status.rows)})
+    minimum = SeverityLevel(options["severity"] or SeverityLevel.LOW)
+
+    def select(row: StackRow, findings: list[FindingRow]) -> list[FindingRow]:
+        return [
+            finding.model_copy(update={"request": requests[finding.id]})
+            if finding.id in requests
+            else finding
+            for finding in findings
+            if not finding.type
+            or (
+                finding.severity.is_at_least(minimum)
+                and selection.matches(row.stack_id, finding.id, finding.construct_path)
+            )
+        ]
+
+    rows = [
+        row.model_copy(
+            update={"findings": select(row, row.findings), "suppressed": select(row, row.suppressed)}
+        )
+        for row in status.rows
+        if row.stack_id in stacks and fnmatchcase(row.owner, options["owner"])
+    ]
+    if status.rows and not rows and options["owner"] != "*":
+        session.out.warn(f"no selected stack has the owner {options['owner']}.")
+    redact = session.redactor.sanitize_text
+    return build_fleet_report(
+        rows,
+        now=now,
+        unreadable=[item.model_copy(update={"reason": redact(item.reason)}) for item in status.unreadable],
+        unwatched=[
+            *(item for stack, item in unwatched.items() if stack in stacks),
+            *(item for item in status.unwatched if item.kind != "stack"),
+        ],
+    ).model_copy(update={"unwatched_scope": status.unwatched_scope})
+
+
+def _iter_cells(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iterator[dict[str, str]]:
+    """Yield a table row per finding, then one for each stack, source or value whose drift is unknown."""
+    for row, finding in (
+        *report.list_findings(),
+        *(report.list_findings(suppressed=True) if suppressed else ()),
+    ):
+        yield _build_stack_cells(row) | {
+            "severity": finding.severity,
+            "id": finding.id,
+            "age": format_age(finding.first_seen, report.generated_at),
+            "status": finding.status,
+            "finding": finding.location,
+            "author": finding.author,
+            "detail": finding.request or finding.suppression,
+            "logicalId": finding.logical_id,
+            "type": finding.type,
+            "rule": finding.rule,
+            "firstSeen": finding.first_seen,
+        }
+    for row in report.stacks:
+        if row.problem:
+            yield _build_stack_cells(row) | {
+                "severity": "high",
+                "status": "not scanned",
+                "detail": row.problem,
+            }
+        for gap in row.list_gaps() if verbose else ():
+            yield _build_stack_cells(row) | {"status": "not compared", "detail": gap}
+        if verbose and not (row.level or row.suppressed or row.gaps):
+            yield _build_stack_cells(row) | {"status": "clean"}
+    yield from ({"status": "not readable", "detail": f"{i.source}: {i.reason}"} for i in report.unreadable)
+    for item in report.unwatched if verbose else ():
+        name = (
+            {"stack": item.name, "source": item.source}
+            if item.kind == "stack"
+            else {"detail": f"{item.kind} {item.name}"}
+        )
+        yield {"status": "not watched", "account": item.account, "region": item.region, **name}
+
+
+def _build_stack_cells(row: StackRow) -> dict[str, str]:
+    location = {"account": row.account, "region": row.region, "stack": row.stack, "source": row.source}
+    return location | {"owner": row.owner, "scannedAt": row.scanned_at}
+
+
+def _summarize(report: FleetReport) -> Iterator[StyledLine]:
+    totals, drifted = report.totals, sum(bool(row.findings) for row in report.stacks)
+    if totals.stacks:
+        yield StyledLine(
+            f"{len(report.list_findings()):,} open finding(s) in {drifted:,} of {totals.stacks:,} stack(s).",
+            "title",
+        )
+    else:
+        yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
+    stacks = sum(item.kind == "stack" for item in report.unwatched)
+    notes = {
+        "stack(s) were not scanned.": totals.not_scanned,
+        "finding(s) are accepted or ignored (--all).": len(report.list_findings(suppressed=True)),
+        "resource(s) or value(s) were not compared (--verbose).": sum(row.gap_count for row in report.stacks),
+        "account(s) or state bucket(s) are not watched (--verbose).": len(report.unwatched) - stacks,
+    }
+    yield from (StyledLine(f"{count:,} {text}", "warn") for text, count in notes.items() if count)
+    yield StyledLine(
+        f"{stacks:,} stack(s) are not watched in {report.unwatched_scope}. Other places were not checked.",
+        "warn" if stacks else "dim",
+    )

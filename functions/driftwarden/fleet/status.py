@@ -1,0 +1,137 @@
+"""Loads the status of all watched stacks, and finds the unwatched ones in the caller's account."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.fleet.collect import StoredResults, load_summaries
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name
+from driftwarden.fleet.listing import StackListing, list_source_stacks
+from driftwarden.fleet.report import FleetReport, StackRow, UnreadableSource, UnwatchedItem
+from driftwarden.fleet.sources import StateSource
+from driftwarden.reports.history.lifecycle import TREND_DAYS
+from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.reports.storage.s3 import ReportBucket
+
+
+@dataclass(slots=True)
+class EstateStatus:
+    """The parts of a `FleetReport`, before filters are applied."""
+
+    rows: list[StackRow] = field(default_factory=list)
+    unreadable: list[UnreadableSource] = field(default_factory=list)
+    unwatched: list[UnwatchedItem] = field(default_factory=list)
+    unwatched_scope: str = ""
+
+
+def load_status(reports: ReportBucket, deployment: Deployment | None, now: datetime) -> EstateStatus:
+    """Load the rows of the listed and the discovered stacks, and the gaps that the fleets found.
+
+    Without a `deployment`, every stack and fleet in the bucket counts as watched.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
+    status, summaries, results = EstateStatus(), load_summaries(reports), StoredResults(reports)
+    if deployment:
+        fleets = {build_fleet_key(f.name, "latest.json"): f for f in deployment.list_targets(FleetScanTarget)}
+        summaries = {key: summary for key, summary in summaries.items() if key in fleets}
+        status.unreadable += _find_stopped_fleets(fleets, summaries, now)
+    cached = [row for summary in summaries.values() for row in summary.stacks]
+    listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)} if deployment else set()
+    # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
+    stacks = listed.union(
+        (row.stack_id for row in cached),
+        (
+            stack
+            for stack, modified in results.modified.items()
+            if not deployment
+            or now - modified < timedelta(days=TREND_DAYS)
+            or any(replace(stack, name=name) in listed for name in stack.ref.lineage)
+        ),
+    )
+    status.rows = results.collect_rows(stacks, cached, now)
+    status.unreadable += dict.fromkeys(item for summary in summaries.values() for item in summary.unreadable)
+    status.unwatched += dict.fromkeys(item for summary in summaries.values() for item in summary.unwatched)
+    return status
+
+
+def _find_stopped_fleets(
+    fleets: Mapping[str, FleetScanTarget], summaries: Mapping[str, FleetReport], now: datetime
+) -> Iterator[UnreadableSource]:
+    for key, fleet in fleets.items():
+        last = summaries[key].generated_at if key in summaries else ""
+        if not last or now - parse_timestamp(last) > 2 * timedelta(minutes=fleet.interval_minutes):
+            reason = f"No run has finished{last and f' since {last}'}, so stacks may be missing or outdated."
+            yield UnreadableSource(source=f"fleet {fleet.name}", reason=reason)
+
+
+def check_account(
+    status: EstateStatus, clients: Clients, state: StateSource, regions: Collection[str], deployment: str
+) -> None:
+    """List the caller's stacks, to add those that nothing scans and mark those destroyed since their scan.
+
+    Args:
+        status: Updated in place.
+        clients: Clients for the account to check.
+        state: A cdkd state location to list besides those of the scanned stacks.
+        regions: Regions to list besides those of the scanned stacks, or `all`.
+        deployment: Name of the deployment, whose own stacks are not counted.
+    """
+    account = clients.account_id
+    local = [row for row in status.rows if row.account == account and not row.destroyed_at]
+    regions = ["*"] if "all" in regions else sorted({*regions, *(row.region for row in local)})
+    sources = {state, *map(_get_region_source, regions), *filter(None, map(_get_row_source, local))}
+    listings = {source: _list_stacks(source, clients) for source in sorted(sources, key=repr)}
+    watched = {row.stack_id.ref for row in local}
+    status.unwatched += (
+        UnwatchedItem(kind="stack", account=account, name=ref.name, region=ref.region, source=ref.source)
+        for ref in sorted({ref for listing in listings.values() for ref in listing.refs})
+        if watched.isdisjoint(replace(ref, name=name) for name in ref.lineage)
+        and not has_own_name(ref, deployment)
+    )
+    errors = dict.fromkeys(error for listing in listings.values() for error in listing.errors)
+    status.unreadable += (
+        UnreadableSource(source=f"the stacks of account {account}", reason=e) for e in errors
+    )
+    places = ", ".join(regions).replace("*", "all regions")
+    status.unwatched_scope = f"{'part of ' if errors else ''}account {account} ({places})"
+    existing = {source: set(listing.refs) for source, listing in listings.items() if not listing.errors}
+    destroyed = {row.stack_id for row in local if _is_destroyed(row, existing)}
+    status.rows = [
+        row.model_copy(update={"destroyed_at": row.scanned_at}) if row.stack_id in destroyed else row
+        for row in status.rows
+    ]
+
+
+def _is_destroyed(row: StackRow, existing: Mapping[StateSource, set[StackRef]]) -> bool:
+    source = _get_row_source(row)
+    # Unreadable legacy state is listed without a region.
+    refs = (StackRef(row.stack, region, row.source) for region in (row.region, ""))
+    return source is not None and source in existing and existing[source].isdisjoint(refs)
+
+
+def _get_region_source(region: str) -> StateSource:
+    return StateSource(kind=SourceKind.CLOUDFORMATION, state_prefix="", include=(("*", region),))
+
+
+def _get_row_source(row: StackRow) -> StateSource | None:
+    """Return where a scan last read the stack, or None if none did."""
+    if row.state_uri and row.source == SourceKind.CLOUDFORMATION:
+        return _get_region_source(row.region)
+    bucket, _, key = row.state_uri.removeprefix("s3://").partition("/")
+    prefix, found, _ = key.rpartition(f"/{row.stack}/")
+    return StateSource(state_bucket=bucket, state_prefix=prefix, include=()) if found else None
+
+
+def _list_stacks(source: StateSource, clients: Clients) -> StackListing:
+    try:
+        return list_source_stacks(source, clients)
+    except DriftwardenError as error:
+        return StackListing((), {"": str(error)})

@@ -1,0 +1,84 @@
+"""The model of one line in the event log. Run this module to regenerate `event.schema.json`."""
+
+from enum import StrEnum
+from pathlib import Path
+from typing import Final, Literal
+
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.versioned import VersionedModel
+
+
+class EventType(StrEnum):
+    """What happened to a finding."""
+
+    OPENED = "opened"
+    CHANGED = "changed"
+    ATTRIBUTED = "attributed"
+    ACCEPTED = "accepted"
+    IGNORED = "ignored"
+    ENDED = "ended"
+    REQUESTED = "requested"
+    APPROVED = "approved"
+    REVERTED = "reverted"
+    REJECTED = "rejected"
+    CANCELLED = "cancelled"
+    EXPIRED = "expired"
+    FAILED = "failed"
+
+
+SCAN_EVENTS: Final = frozenset({"opened", "changed", "attributed", "accepted", "ignored", "ended"})
+"""The events that scanners write. The approval gate writes the others."""
+
+
+class FindingEvent(VersionedModel):
+    """An event in the life of a finding. It contains no property values. Empty fields are omitted.
+
+    Attributes:
+        occurred_at: When a scan saw the change, or when the person or the gate acted (UTC).
+        actor: Who made the edit, or who accepted, requested or decided.
+        reason: The reason that the person gave, or why the finding or the request ended.
+        expires: The last day of an acceptance or ignore rule, or the deadline of a request.
+        plan_id: The plan of a revert request.
+    """
+
+    schema_version: Literal[1]
+    occurred_at: Timestamp
+    event: EventType
+    account: str
+    region: str
+    stack: str
+    source: SourceKind
+    finding_id: str
+    logical_id: str
+    path: str = ""
+    resource_type: str = ""
+    construct_path: str = ""
+    severity: SeverityLevel | None = None
+    rule: str = ""
+    owner: str = ""
+    actor: str = ""
+    reason: str = ""
+    expires: str = ""
+    plan_id: str = ""
+
+    @property
+    def stack_id(self) -> StackId:
+        return StackId(self.account, self.region, self.stack, self.source)
+
+
+def format_event(stack: StackId, **fields: object) -> str:
+    """Return the JSON line of a `FindingEvent` of this stack. The fields must already be redacted."""
+    fields |= {"account": stack.account, "region": stack.region, "stack": stack.name, "source": stack.source}
+    event = FindingEvent.model_validate({"schema_version": 1, **to_json_value(fields)})
+    return dumps(event.model_dump(mode="json", by_alias=True, exclude_defaults=True)).decode() + "\n"
+
+
+def render_schema() -> str:
+    """Return the content of `event.schema.json`."""
+    return dumps(FindingEvent.model_json_schema(by_alias=True), indent=True).decode() + "\n"
+
+
+if __name__ == "__main__":
+    Path(__file__).with_name("event.schema.json").write_text(render_schema(), encoding="utf-8")

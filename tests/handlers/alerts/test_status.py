@@ -1,0 +1,135 @@
+"""`driftwarden status` over the results of real scans."""
+
+from __future__ import annotations
+
+import csv
+import json
+from datetime import UTC, datetime
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.fleet.collect import StoredResults
+from driftwarden.fleet.report import build_fleet_report
+from driftwarden.reports.storage.s3 import ReportBucket
+from tests.handlers.alerts.test_upgrades import add_other_stack
+from tests.handlers.alerts.watched_stack import HISTORY, LATEST, WatchedStack
+from tests.handlers.stored_objects import load_objects
+from tests.support.cli import invoke_cli_without_capsys
+
+
+def run_status(*arguments: str) -> str:
+    result = invoke_cli_without_capsys("status", *arguments)
+    assert result.status == 0, result.err
+    return result.out
+
+
+def list_rows(*arguments: str, column: str = "status") -> list[str]:
+    lines = run_status("--format", "csv", *arguments).removeprefix("\ufeff").splitlines()
+    return [row[column] for row in csv.DictReader(lines)]
+
+
+def store_summary(stack: WatchedStack) -> None:
+    results, now = StoredResults(ReportBucket(get_default_clients(), "reports")), datetime.now(UTC)
+    report = build_fleet_report(results.collect_rows(results.modified, (), now), now=now)
+    stack.objects["fleets/all/latest.json"] = report.to_json_bytes()
+
+
+def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.scan(owner="team-shop")
+    stack.wait(30)
+    _, critical, medium, *_ = map(str.split, run_status().splitlines())
+    assert (critical[0], critical[2], medium[0], medium[-1]) == (
+        "critical",
+        "1d",
+        "medium",
+        "Queue:VisibilityTimeout",
+    )
+    assert (
+        list_rows("--severity", "high", column="id") == list_rows(critical[1], column="id") == [critical[1]]
+    )
+    assert [len(list_rows(*o)) for o in (("--owner", "team-*"), ("--owner", "other"), ("Sh*",))] == [2, 0, 2]
+    assert invoke_cli_without_capsys("status", "Shpo").status == 1
+
+
+def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.accept("Ssh", "--reason", "vendor; =1+1")
+    stack.scan()
+    assert "1 finding(s) are accepted or ignored" in run_status()
+    assert (list_rows(), list_rows("--all")) == ([], ["accepted"])
+    assert "vendor;' =1+1" in list_rows("--all", column="detail")[0]
+    assert "vendor; =1+1" in run_status("--format", "html")
+
+
+def test_page_offers_the_revert_through_the_gate(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack.live["Queue"] = 90
+    for has_gate in (False, True):
+        monkeypatch.setenv("HAS_GATE", json.dumps(has_gate))
+        stack.scan()
+        command = f"driftwarden revert request {list_rows(column='id')[0]}"
+        pages = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")]
+        assert (command in run_status("--format", "html"), command in pages[-1]) == (has_gate, has_gate)
+
+
+def test_summary_saves_the_reads_until_a_partial_scan_changes_the_stack(stack: WatchedStack) -> None:
+    def count_reads() -> tuple[list[str], int, int]:
+        stack.reads.clear()
+        return list_rows(), stack.reads.count(HISTORY), stack.reads.count(LATEST)
+
+    assert count_reads() == ([], 1, 0)
+    store_summary(stack)
+    assert count_reads() == ([], 0, 0)
+    stack.live["Queue"] = 90
+    stack.scan(only="Queue")
+    assert count_reads() == (["open"], 1, 0)
+
+
+@pytest.mark.parametrize("cause", ["overdue", "failed", "denied"])
+def test_stack_without_a_current_result_is_never_clean(stack: WatchedStack, cause: str) -> None:
+    assert list_rows() == []
+    if cause == "overdue":
+        stack.wait(49)
+        store_summary(stack)
+    elif cause == "failed":
+        stack.deny_state()
+        stack.scan()
+    else:
+        stack.denied |= {HISTORY, LATEST}
+    assert list_rows("--severity", "critical") == ["not scanned"]
+    assert json.loads(run_status("--json"))["totals"]["byLevel"]["good"] == 0
+
+
+def test_report_is_used_if_its_scan_could_not_save_the_history(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def age_history(operation: str, request: dict[str, Any]) -> Any:
+        response = call(operation, request)
+        for entry in response.get("Contents", ()):
+            entry["LastModified"] = entry["LastModified"].replace(year=2020 + (entry["Key"] != HISTORY))
+        return response
+
+    stack.wait(1)
+    stack.live["Queue"] = 90
+    stack.scan(fault="PutObject findings/")
+    call = stack.call
+    monkeypatch.setattr(stack, "call", age_history)
+    assert list_rows() == ["open"]
+
+
+def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: WatchedStack) -> None:
+    add_other_stack(stack, "Billing")
+    assert "1 stack(s) are not watched in account 123456789012 (us-east-1)" in run_status()
+    stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
+    assert "not watched in part of account" in run_status()
+    assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
+
+
+def test_reads_the_bucket_of_the_first_release(stack: WatchedStack) -> None:
+    stack.objects = load_objects("0.2.0", "cdkd")
+    statuses = list_rows("--all")
+    assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)

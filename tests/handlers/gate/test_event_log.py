@@ -1,0 +1,62 @@
+"""The events that the approval gate logs, as `history` and `status` show them."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import DriftwardenError
+from tests.handlers.gate.conftest import get_id
+from tests.support.cli import invoke_cli_without_capsys
+
+
+def list_events() -> list[dict[str, Any]]:
+    return list(invoke_cli_without_capsys("history", get_id("Orders"), "--json").reports["events"])
+
+
+def has_open_request() -> bool:
+    return "revert requested" in invoke_cli_without_capsys("status").out
+
+
+@pytest.fixture
+def plan(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    """A request for a finding that a scan has reported."""
+    monkeypatch.setenv("STATE_BUCKET", "state")
+    gate.drift("Orders")
+    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+    planned = gate.plan(findings=[get_id("Orders")], requestedBy="ann")
+    gate.request_approval(planned, requested_at=datetime.now(UTC))
+    return planned
+
+
+def test_revert_is_logged_once_despite_retries(gate: Any, plan: Any) -> None:
+    gate.request_approval(plan, token="token-2", requested_at=datetime.now(UTC))
+    assert has_open_request()
+    gate.decide(plan)
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.calls.fail("PutObject", key="events/gate/")
+    with pytest.raises(DriftwardenError):
+        gate.notify(plan)
+    gate.calls.recover()
+    gate.notify(plan)
+    gate.notify(plan)
+    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+    events = {item["event"]: item for item in list_events()}
+    assert (len(list_events()), events.keys()) == (
+        5,
+        {"opened", "requested", "approved", "reverted", "ended"},
+    )
+    assert (events["requested"]["actor"], events["approved"]["reason"]) == (
+        "ann (self-reported)",
+        "looked at it",
+    )
+
+
+def test_rejected_request_is_no_longer_open(gate: Any, plan: Any) -> None:
+    gate.decide(plan, "reject")
+    gate.notify(plan, "rejected")
+    assert [item["event"] for item in list_events()] == ["opened", "requested", "rejected"]
+    assert not has_open_request()
