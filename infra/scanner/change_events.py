@@ -33,7 +33,8 @@ from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
 TIMEOUT_MINUTES = 3
 """Enough for a new function instance to load the resource indexes of 10,000 stacks."""
-_BATCH_SIZE = 1000
+BATCH_WINDOW_SECONDS = 60
+BATCH_SIZE = 1000
 _MAX_RECEIVE_COUNT = 5
 
 
@@ -224,8 +225,8 @@ class ChangeEventPipeline(Construct):
             "Feed",
             target=self.watcher.function,
             event_source_arn=self.queue.queue_arn,
-            batch_size=_BATCH_SIZE,
-            max_batching_window=cdk.Duration.seconds(60),
+            batch_size=BATCH_SIZE,
+            max_batching_window=cdk.Duration.seconds(BATCH_WINDOW_SECONDS),
             max_concurrency=2,
         )
 

@@ -1,0 +1,216 @@
+"""One region of a fleet on the emulator: the real handlers, a simulated clock and request counts."""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any, Final
+
+import pytest
+from botocore.client import BaseClient
+
+from coordinate_fleet.handler import handler as coordinate
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.scan.change_events.delivery import FORWARDING_RULE
+from process_change_events.handler import handler as route
+from scan_stack.handler import handler as scan
+from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+
+_BUS: Final = "arn:aws:events:us-east-1:999999999999:event-bus/changes"
+_CLOCK_USERS: Final = ("scan_stack.run", "coordinate_fleet.schedule", "coordinate_fleet.summary")
+
+
+@dataclass(slots=True)
+class Usage:
+    """Invocations by kind, and requests by (service, operation) to the hub and to the watched account."""
+
+    invocations: Counter[str] = field(default_factory=Counter)
+    hub: Counter[tuple[str, str]] = field(default_factory=Counter)
+    watched: Counter[tuple[str, str]] = field(default_factory=Counter)
+
+    @property
+    def requests(self) -> int:
+        return self.hub.total() + self.watched.total()
+
+
+def build_template(name: str, timeout: int) -> str:
+    """Return a serverless application of 12 resources."""
+    trust = {"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}
+    resources: dict[str, tuple[str, dict[str, Any]]] = {
+        "Topic": ("SNS::Topic", {}),
+        "Bucket": ("S3::Bucket", {}),
+        "Parameter": ("SSM::Parameter", {"Name": f"/{name}", "Type": "String", "Value": "1"}),
+        "Table": (
+            "DynamoDB::Table",
+            {
+                "BillingMode": "PAY_PER_REQUEST",
+                "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+            },
+        ),
+    }
+    for part in "AB":
+        function = {"Runtime": "python3.12", "Handler": "index.handler", "Code": {"ZipFile": "pass"}}
+        resources |= {
+            f"Queue{part}": ("SQS::Queue", {"QueueName": f"{name}-{part}", "VisibilityTimeout": timeout}),
+            f"Log{part}": ("Logs::LogGroup", {"LogGroupName": f"/{name}/{part}", "RetentionInDays": 7}),
+            f"Role{part}": ("IAM::Role", {"AssumeRolePolicyDocument": {"Statement": [trust]}}),
+            f"Function{part}": (
+                "Lambda::Function",
+                function | {"Role": {"Fn::GetAtt": [f"Role{part}", "Arn"]}},
+            ),
+        }
+    rows = {key: {"Type": f"AWS::{kind}", "Properties": values} for key, (kind, values) in resources.items()}
+    return json.dumps({"Resources": rows})
+
+
+def build_write_event(account: str, region: str, queue: str, at: datetime) -> dict[str, Any]:
+    """Return the SQS record of a CloudTrail event that changes a queue."""
+    detail = {
+        "eventSource": "sqs.amazonaws.com",
+        "eventName": "SetQueueAttributes",
+        "eventTime": format_timestamp(at),
+        "awsRegion": region,
+        "recipientAccountId": account,
+        "readOnly": False,
+        "requestParameters": {"queueUrl": f"https://sqs.{region}.amazonaws.com/{account}/{queue}"},
+    }
+    return {"body": json.dumps({"account": account, "detail": detail})}
+
+
+def invoke(handler: Callable[[Any, Any], dict[str, Any]], event: dict[str, Any]) -> dict[str, Any]:
+    """Call a handler as Lambda does."""
+    context = SimpleNamespace(
+        function_name="bench",
+        memory_limit_in_mb=1024,
+        invoked_function_arn=f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:bench",
+        aws_request_id=uuid.uuid4().hex,
+        get_remaining_time_in_millis=lambda: 900_000,
+    )
+    return handler(event, context)
+
+
+class Region:
+    """CloudFormation stacks with a trail and a forwarding rule, and the deployment's bucket and queues."""
+
+    def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch, stacks: int) -> None:
+        self.names = [f"app{number}" for number in range(stacks)]
+        self.now, self.usage = datetime.now(UTC) + timedelta(hours=1), Usage()
+        self._sqs, self._stacks = emulator.client("sqs"), emulator.client("cloudformation")
+        self._s3 = emulator.client("s3")
+        for name in self.names:
+            self._stacks.create_stack(
+                StackName=name, TemplateBody=build_template(name, 30), Capabilities=["CAPABILITY_IAM"]
+            )
+            self._stacks.get_waiter("stack_create_complete").wait(StackName=name, WaiterConfig={"Delay": 0.1})
+        for name, value in self._create_hub(emulator).items():
+            patch.setenv(name, value)
+        clock = type("Clock", (datetime,), {"now": lambda _: self.now})
+        for module in _CLOCK_USERS:
+            patch.setattr(f"{module}.datetime", clock)
+        send, own_key = BaseClient._make_api_call, emulator.environment["AWS_ACCESS_KEY_ID"]
+
+        def count(client: Any, operation: str, parameters: Any) -> Any:
+            if client not in (self._sqs, self._stacks, self._s3):
+                is_hub = client._get_credentials().access_key == own_key and operation != "AssumeRole"
+                counter = self.usage.hub if is_hub else self.usage.watched
+                counter[client.meta.service_model.service_name, operation] += 1
+            return send(client, operation, parameters)
+
+        patch.setattr(BaseClient, "_make_api_call", count)
+
+    def _create_hub(self, emulator: Emulator) -> dict[str, str]:
+        for bucket in ("reports", "control"):
+            self._s3.create_bucket(Bucket=bucket)
+        sns, trails, rules = map(emulator.client, ("sns", "cloudtrail", "events"))
+        topic = sns.create_topic(Name="alerts")["TopicArn"]
+        for queue in ("inbox", "changes"):
+            self._sqs.create_queue(QueueName=queue)
+        self._queue = self._sqs.create_queue(QueueName="scans.fifo", Attributes={"FifoQueue": "true"})[
+            "QueueUrl"
+        ]
+        sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox")
+        trails.create_trail(Name="all", S3BucketName="control")
+        trails.put_event_selectors(TrailName="all", EventSelectors=[{"ReadWriteType": "All"}])
+        trails.start_logging(Name="all")
+        rules.put_rule(Name=FORWARDING_RULE, EventPattern='{"source": ["aws.sqs"]}')
+        trust = {
+            "Effect": "Allow",
+            "Principal": {"Service": "events.amazonaws.com"},
+            "Action": "sts:AssumeRole",
+        }
+        role = emulator.client("iam").create_role(
+            RoleName="reader", AssumeRolePolicyDocument=json.dumps({"Statement": [trust]})
+        )
+        rules.put_targets(
+            Rule=FORWARDING_RULE, Targets=[{"Id": "1", "Arn": _BUS, "RoleArn": role["Role"]["Arn"]}]
+        )
+        return {
+            "REPORTS_BUCKET": "reports",
+            "REPORTS_BUCKET_OWNER": ACCOUNT,
+            "CONTROL_BUCKET": "control",
+            "ALERTS_TOPIC_ARN": topic,
+            "SNAPSHOT_KEY_ARN": emulator.client("kms").create_key()["KeyMetadata"]["Arn"],
+            "OWN_READER_ARN": role["Role"]["Arn"],
+            "METRICS": "none",
+            "CHANGES_BUS_ARN": _BUS,
+            "WATCHED_FLEETS": '["all"]',
+            "SCAN_QUEUE": "scans.fifo",
+        }
+
+    def take_usage(self) -> Usage:
+        """Return the usage since the previous call."""
+        usage, self.usage = self.usage, Usage()
+        return usage
+
+    def run_fleet(self, *, watch_events: bool = True) -> list[str]:
+        """Run the fleet as its state machine does, and return the names of the scanned stacks."""
+        event = {
+            "run": uuid.uuid4().hex,
+            "started": format_timestamp(self.now),
+            "executionInput": {"scheduledTime": format_timestamp(self.now)},
+            "fleet": {"name": "all", "regions": [REGION]},
+            "undeclared": "drift",
+            "connections": {"attribution": True, "changesQueue": "changes"} if watch_events else {},
+        }
+        regions = self._read_lines(invoke(coordinate, event | {"step": "discover"})["regions"])
+        scanned = [
+            invoke(scan, item)["stack"] for region in regions for item in self._read_lines(region["key"])
+        ]
+        totals = invoke(coordinate, event | {"step": "summarize"})["totals"]
+        assert (totals["stacks"], totals["notScanned"]) == (len(self.names), 0)
+        self.usage.invocations.update({"run": 1, "region": len(regions), "full scan": len(scanned)})
+        return scanned
+
+    def _read_lines(self, key: str) -> list[dict[str, Any]]:
+        return [*map(json.loads, self._s3.get_object(Bucket="reports", Key=key)["Body"].read().splitlines())]
+
+    def deploy(self, name: str) -> None:
+        """Update a stack."""
+        self._stacks.update_stack(
+            StackName=name, TemplateBody=build_template(name, 60), Capabilities=["CAPABILITY_IAM"]
+        )
+        self._stacks.get_waiter("stack_update_complete").wait(StackName=name, WaiterConfig={"Delay": 0.1})
+
+    def edit(self, queue: str) -> None:
+        """Change a queue by hand."""
+        url = self._sqs.get_queue_url(QueueName=queue)["QueueUrl"]
+        self._sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "99"})
+
+    def send_events(self, *queues: str) -> list[dict[str, Any]]:
+        """Deliver one batch of write events, and return the responses of the scans that it starts."""
+        started = invoke(
+            route, {"Records": [build_write_event(ACCOUNT, REGION, q, self.now) for q in queues]}
+        )
+        self.usage.invocations.update({"batch": 1, "partial scan": started["scans"]})
+        responses = []
+        for _ in range(started["scans"]):
+            (message,) = self._sqs.receive_message(QueueUrl=self._queue)["Messages"]
+            responses.append(invoke(scan, {"Records": [{"body": message["Body"]}]}))
+            self._sqs.delete_message(QueueUrl=self._queue, ReceiptHandle=message["ReceiptHandle"])
+        return responses

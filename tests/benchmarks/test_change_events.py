@@ -1,0 +1,243 @@
+"""Measure the cost of 10,000 stacks with change events, the delay of an alert, and a burst of events.
+
+One of the estate's 200 regions runs for a simulated day, and its usage is multiplied by 200. That also
+multiplies what a run does only once or once per account, so the figures err on the high side.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from itertools import product
+from typing import Any, Final
+
+import pytest
+from botocore.client import BaseClient
+
+from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
+from driftwarden.scan.change_events.resource_index import build_resource_index
+from driftwarden.scan.read.quotas import BACKGROUND_SHARE
+from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
+from process_change_events.handler import handler as route
+from tests.benchmarks.account_model import AccountModel
+from tests.benchmarks.estate import Region, Usage, build_write_event, invoke
+from tests.benchmarks.history import append_history
+from tests.e2e.emulator import Emulator
+
+ACCOUNTS: Final = [f"{100_000_000_000 + number}" for number in range(50)]
+REGIONS: Final = ("us-east-1", "us-west-2", "eu-west-1", "eu-central-1")
+STACKS: Final = 50
+SCALE: Final = len(ACCOUNTS) * len(REGIONS)
+DAYS: Final = 30.4
+
+# Assumptions. The emulator's durations say nothing about AWS.
+SECONDS: Final = {"full scan": 10, "partial scan": 5, "batch": 0.3, "run": 2}
+"""Lambda time per invocation. `run` is one region's part of discovery and the summary."""
+TRANSITIONS: Final = {"full scan": 3, "region": 3, "run": 2}
+"""Billed Step Functions transitions. `run` is a region's part of the run's other states."""
+DELIVERY_SECONDS: Final = 30
+"""From an API call until its event is in the queue."""
+EVENTS_PER_DEPLOYMENT: Final = 30
+UNRELATED_EVENTS: Final = 100
+"""Write events per region and day that concern no stack. Each arrives in a batch of its own."""
+FIXED_USD: Final = 3 + 2 * 3 + 12 * 0.3 + 8 * 0.1 + 0.55
+"""The KMS key, two dashboards, the fleet's metrics, the alarms and the polling of two idle queues."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Day:
+    """One region's usage in a day with change events, and in one run without them."""
+
+    with_events: Usage
+    hourly_run: Usage
+    scans: Counter[str]
+    edit_response: dict[str, Any]
+
+
+@pytest.fixture(scope="module")
+def day() -> Iterator[Day]:
+    """Five deployments (10%) and one edit (2%, because half an edit cannot be simulated)."""
+    with (
+        Emulator(enforce_iam=False) as emulator,
+        emulator.as_environment(),
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        region = Region(emulator, patch, STACKS)
+        region.run_fleet()
+        region.take_usage()
+        scans: Counter[str] = Counter()
+        for hour in range(24):
+            if hour % 5 == 0:
+                region.deploy(name := region.names[hour])
+                # Two batches of the deployment's own events, each of which starts a partial scan.
+                for _ in range(2):
+                    region.send_events(f"{name}-A", f"{name}-B")
+            if hour == 8:
+                region.edit(queue := f"{region.names[-1]}-A")
+                (response,) = region.send_events(queue)
+            region.now += timedelta(hours=1)
+            scans.update(region.run_fleet())
+        for _ in range(UNRELATED_EVENTS):
+            region.send_events("unrelated")
+        with_events = region.take_usage()
+        region.run_fleet(watch_events=False)
+        hourly_run = region.take_usage()
+    yield Day(with_events=with_events, hourly_run=hourly_run, scans=scans, edit_response=response)
+
+
+def compute_bill(usage: Usage, events: int) -> dict[str, float]:
+    """Return the estate's monthly USD at us-east-1 list prices, for one region's daily usage."""
+    counts = usage.invocations
+    scans = counts["full scan"] + counts["partial scan"]
+    invocations = scans + counts["batch"] + counts["run"]
+    by_service = Counter(service for service, _ in usage.hub.elements())
+    # Step Functions reads one object and writes two for each region with scans.
+    writes = usage.hub["s3", "PutObject"] + usage.hub["s3", "ListObjectsV2"] + 2 * counts["region"]
+    s3_requests = by_service["s3"] + 3 * counts["region"]
+    queue_requests = by_service["sqs"] + 3 * events + 2 * counts["partial scan"]
+    # GB-months: reports and pages and access logs for 400 days, replaced objects for 30.
+    storage = (scans * 25e-6 + s3_requests * 0.7e-6) * 400 / DAYS + scans * 40e-6 + counts["run"] * 400e-6
+    daily = {
+        "Lambda": sum(counts[name] * time for name, time in SECONDS.items()) * 1.33334e-5
+        + invocations * 2e-7,
+        "Step Functions": sum(counts[name] * number for name, number in TRANSITIONS.items()) * 2.5e-5,
+        "S3 requests": writes * 5e-6 + (s3_requests - writes) * 4e-7,
+        "S3 storage": storage * 0.023,
+        # Besides the scans' own requests, S3 needs a bucket key for each new session.
+        "KMS requests": (by_service["kms"] + 2 * invocations) * 3e-6,
+        "EventBridge, SQS and SNS": events * 1e-6 + queue_requests * 5e-7 + by_service["sns"] * 2e-5,
+        "Logs and X-Ray": (scans * 5e-6 + (invocations - scans) * 2e-6) * 0.5 + invocations * 5e-6,
+    }
+    return {name: round(usd * SCALE * DAYS, 2) for name, usd in daily.items()} | {"Fixed": FIXED_USD}
+
+
+def report(name: str, capsys: pytest.CaptureFixture[str], **figures: Any) -> None:
+    append_history(name, **figures)
+    with capsys.disabled():
+        print(f"\n{name}: {json.dumps(figures, indent=1)}")
+
+
+def test_bill_and_requests(benchmark: Any, day: Day, capsys: pytest.CaptureFixture[str]) -> None:
+    usage, hourly = day.with_events, day.hourly_run
+    bill = benchmark.pedantic(lambda: compute_bill(usage, 5 * EVENTS_PER_DEPLOYMENT + 1 + UNRELATED_EVENTS))
+    share, watched_share = (
+        usage.requests / (24 * hourly.requests),
+        usage.watched.total() / (24 * hourly.watched.total()),
+    )
+    monthly_reads = usage.watched.total() * SCALE * DAYS
+    report(
+        "10,000 stacks with change events",
+        capsys,
+        usd=round(sum(bill.values())),
+        bill=bill,
+        guardduty_usd=round(monthly_reads * 4e-6),
+        second_trail_usd=round(monthly_reads * 2e-5),
+        daily_requests=usage.requests * SCALE,
+        hourly_daily_requests=24 * hourly.requests * SCALE,
+        share=round(share, 3),
+        watched_share=round(watched_share, 3),
+        reads_per_scan=round(hourly.watched.total() / STACKS),
+        invocations=usage.invocations,
+    )
+    assert len(day.scans) == STACKS, "every stack is scanned within a day"
+    assert sum(bill.values()) <= 150
+    assert max(share, watched_share) <= 0.1
+
+
+def test_alert_follows_its_event_within_five_minutes(
+    benchmark: Any, day: Day, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The event's own scan sends the alert. If another scan holds the stack, it is postponed once."""
+    attempt = BATCH_WINDOW_SECONDS + SECONDS["batch"] + SECONDS["partial scan"]
+    usual = benchmark.pedantic(lambda: DELIVERY_SECONDS + attempt)
+    postponed = usual + 60 * POSTPONE_MINUTES[0] + attempt
+    report("Delay of an alert", capsys, seconds=round(usual), postponed_seconds=round(postponed))
+    assert day.edit_response["alerted"]
+    assert postponed <= 300
+
+
+class MemoryHub:
+    """The resource indexes of the whole estate, and the messages sent to the scan queue."""
+
+    def __init__(self) -> None:
+        self.objects: dict[str, bytes] = {}
+        self.groups: dict[str, list[dict[str, Any]]] = {}
+        scans = []
+        for account, region, number in product(ACCOUNTS, REGIONS, range(STACKS)):
+            records = {
+                name: ResourceState(
+                    logical_id=name, resource_type="AWS::SQS::Queue", physical_id=name, properties={}
+                )
+                for name in (f"{number}-{queue}" for queue in range(4))
+            }
+            ref = StackRef(f"app{number}", region)
+            state = StackState(ref=ref, version=8, records=records, origin=StateOrigin(etag="e"))
+            index = build_resource_index(state, account=account, scanner="arn:")
+            self.objects[build_resource_index_key(index.stack_id)] = index.to_json_bytes()
+            role = f"arn:aws:iam::{account}:role/reader"
+            scans.append({"stack": ref.name, "region": region, "source": "cdkd", "roleArn": role})
+        self.objects["fleets/all/scans.json"] = json.dumps(scans).encode()
+
+    def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation == "ListObjectsV2":
+            return {
+                "Contents": [{"Key": k, "ETag": "e"} for k in self.objects if k.startswith(request["Prefix"])]
+            }
+        if operation == "GetObject":
+            return {"Body": io.BytesIO(self.objects[request["Key"]]), "ETag": "e"}
+        if operation == "SendMessage":
+            self.groups.setdefault(request["MessageGroupId"], []).append(json.loads(request["MessageBody"]))
+        return {"QueueUrl": "scans.fifo"}
+
+
+BURSTS: Final = {
+    "all stacks": [(*location, f"{n}-0") for n, *location in product(range(STACKS), ACCOUNTS, REGIONS)],
+    "one region": [(ACCOUNTS[0], REGIONS[0], f"{n % STACKS}-{n // STACKS % 4}") for n in range(10_000)],
+}
+
+
+@pytest.mark.parametrize("burst", BURSTS)
+def test_burst_loses_no_edit_and_leaves_half_of_each_quota(
+    benchmark: Any, day: Day, burst: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Assumes that a partial scan reads as much as a full one, and that regions share all quotas."""
+    hub, edits = MemoryHub(), BURSTS[burst]
+    monkeypatch.setattr(
+        BaseClient, "_make_api_call", lambda _, operation, request: hub.call(operation, request)
+    )
+    monkeypatch.setattr("process_change_events.routing._cache", {})
+    variables = {
+        "REPORTS_BUCKET": "reports",
+        "REPORTS_BUCKET_OWNER": ACCOUNTS[0],
+        "WATCHED_FLEETS": '["all"]',
+    }
+    keys = {"AWS_DEFAULT_REGION": REGIONS[0], "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
+    for name, value in (variables | keys).items():
+        monkeypatch.setenv(name, value)
+    records = [build_write_event(*edit, datetime.now(UTC)) for edit in edits]
+    batches = [
+        {"Records": records[start : start + BATCH_SIZE]} for start in range(0, len(records), BATCH_SIZE)
+    ]
+    benchmark.pedantic(lambda: [invoke(route, batch) for batch in batches])
+    scanned = {
+        (scan["roleArn"].split(":")[4], scan["region"], write["logicalId"])
+        for scans in hub.groups.values()
+        for scan in scans
+        for write in scan["touched"]
+    }
+    assert scanned == set(edits)
+    assert all(group in scan["roleArn"] for group, scans in hub.groups.items() for scan in scans)
+    requests = {key: count // STACKS for key, count in day.hourly_run.watched.items() if count >= STACKS}
+    longest = max(map(len, hub.groups.values()))
+    queued = AccountModel(requests, share=BACKGROUND_SHARE, seed=0).run_fleet(longest, 1)
+    control = AccountModel(requests, share=BACKGROUND_SHARE, seed=0).run_fleet(longest, STACKS)
+    figures = {"scans_per_account": longest, "minutes": queued.minutes, "share": queued.share}
+    report(f"10,000 events for {burst}", capsys, **figures, share_without_groups=control.share)
+    assert (queued.incomplete, queued.throttled) == (0, 0)
+    assert queued.share <= 0.5 < control.share
