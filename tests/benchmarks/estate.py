@@ -1,33 +1,43 @@
-"""One region of a fleet on the emulator: the real handlers, a simulated clock and request counts."""
+"""A sample of a fleet on the emulator: the real handlers, a simulated clock and request counts."""
 
 from __future__ import annotations
 
 import json
+import threading
 import uuid
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import pytest
 from botocore.client import BaseClient
 
 from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from process_change_events.handler import handler as route
 from scan_stack.handler import handler as scan
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 
+ESTATE_STACKS: Final = 10_000
+ESTATE_REGIONS: Final = 200
+SAMPLE_STACKS: Final = 10
+STACK_WEIGHT: Final = ESTATE_STACKS // SAMPLE_STACKS
+
+_STACK_PREFIXES: Final = (HISTORIES, LATEST)
 _BUS: Final = "arn:aws:events:us-east-1:999999999999:event-bus/changes"
 _CLOCK_USERS: Final = ("scan_stack.run", "coordinate_fleet.schedule", "coordinate_fleet.summary")
+
+Handler: TypeAlias = Callable[[Any, Any], dict[str, Any]]
 
 
 @dataclass(slots=True)
 class Usage:
-    """Invocations by kind, and requests by (service, operation) to the hub and to the watched account."""
+    """The estate's invocations by kind, and requests by (service, operation) to the hub and the accounts."""
 
     invocations: Counter[str] = field(default_factory=Counter)
     hub: Counter[tuple[str, str]] = field(default_factory=Counter)
@@ -41,8 +51,18 @@ class Usage:
 def build_template(name: str, timeout: int) -> str:
     """Return a serverless application of 12 resources."""
     trust = {"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}
+    alarm = {
+        "Namespace": name,
+        "MetricName": "Errors",
+        "Statistic": "Sum",
+        "Period": 60,
+        "EvaluationPeriods": 1,
+    }
     resources: dict[str, tuple[str, dict[str, Any]]] = {
-        "Topic": ("SNS::Topic", {}),
+        "Alarm": (
+            "CloudWatch::Alarm",
+            alarm | {"ComparisonOperator": "GreaterThanThreshold", "Threshold": 1},
+        ),
         "Bucket": ("S3::Bucket", {}),
         "Parameter": ("SSM::Parameter", {"Name": f"/{name}", "Type": "String", "Value": "1"}),
         "Table": (
@@ -69,7 +89,7 @@ def build_template(name: str, timeout: int) -> str:
     return json.dumps({"Resources": rows})
 
 
-def build_write_event(account: str, region: str, queue: str, at: datetime) -> dict[str, Any]:
+def build_write_event(account: str, region: str, queue_url: str, at: datetime) -> dict[str, Any]:
     """Return the SQS record of a CloudTrail event that changes a queue."""
     detail = {
         "eventSource": "sqs.amazonaws.com",
@@ -78,12 +98,12 @@ def build_write_event(account: str, region: str, queue: str, at: datetime) -> di
         "awsRegion": region,
         "recipientAccountId": account,
         "readOnly": False,
-        "requestParameters": {"queueUrl": f"https://sqs.{region}.amazonaws.com/{account}/{queue}"},
+        "requestParameters": {"queueUrl": queue_url},
     }
     return {"body": json.dumps({"account": account, "detail": detail})}
 
 
-def invoke(handler: Callable[[Any, Any], dict[str, Any]], event: dict[str, Any]) -> dict[str, Any]:
+def invoke(handler: Handler, event: dict[str, Any]) -> dict[str, Any]:
     """Call a handler as Lambda does."""
     context = SimpleNamespace(
         function_name="bench",
@@ -96,10 +116,15 @@ def invoke(handler: Callable[[Any, Any], dict[str, Any]], event: dict[str, Any])
 
 
 class Region:
-    """CloudFormation stacks with a trail and a forwarding rule, and the deployment's bucket and queues."""
+    """CloudFormation stacks with a trail and a forwarding rule, and the deployment's bucket and queues.
 
-    def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch, stacks: int) -> None:
-        self.names = [f"app{number}" for number in range(stacks)]
+    Each request counts as often as the estate would send it: once per `STACK_WEIGHT` stacks, or once per
+    region. The latter includes what a run does only once or once per account, so counts err on the high side.
+    """
+
+    def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch) -> None:
+        self.names = [f"app{number}" for number in range(SAMPLE_STACKS)]
+        self._weight, self._lock = 0, threading.Lock()
         self.now, self.usage = datetime.now(UTC) + timedelta(hours=1), Usage()
         self._sqs, self._stacks = emulator.client("sqs"), emulator.client("cloudformation")
         self._s3 = emulator.client("s3")
@@ -108,6 +133,8 @@ class Region:
                 StackName=name, TemplateBody=build_template(name, 30), Capabilities=["CAPABILITY_IAM"]
             )
             self._stacks.get_waiter("stack_create_complete").wait(StackName=name, WaiterConfig={"Delay": 0.1})
+        queue = self._stacks.describe_stack_resource(StackName=self.names[0], LogicalResourceId="QueueA")
+        self._queue_prefix = queue["StackResourceDetail"]["PhysicalResourceId"].rpartition("/")[0]
         for name, value in self._create_hub(emulator).items():
             patch.setenv(name, value)
         clock = type("Clock", (datetime,), {"now": lambda _: self.now})
@@ -119,7 +146,11 @@ class Region:
             if client not in (self._sqs, self._stacks, self._s3):
                 is_hub = client._get_credentials().access_key == own_key and operation != "AssumeRole"
                 counter = self.usage.hub if is_hub else self.usage.watched
-                counter[client.meta.service_model.service_name, operation] += 1
+                weight = (
+                    STACK_WEIGHT if parameters.get("Key", "").startswith(_STACK_PREFIXES) else ESTATE_REGIONS
+                )
+                with self._lock:
+                    counter[client.meta.service_model.service_name, operation] += self._weight or weight
             return send(client, operation, parameters)
 
         patch.setattr(BaseClient, "_make_api_call", count)
@@ -163,6 +194,15 @@ class Region:
             "SCAN_QUEUE": "scans.fifo",
         }
 
+    def _invoke(self, handler: Handler, event: dict[str, Any], kind: str, weight: int) -> dict[str, Any]:
+        """Invoke a handler that the estate invokes `weight` times."""
+        self.usage.invocations[kind] += weight
+        self._weight = weight
+        try:
+            return invoke(handler, event)
+        finally:
+            self._weight = 0
+
     def take_usage(self) -> Usage:
         """Return the usage since the previous call."""
         usage, self.usage = self.usage, Usage()
@@ -180,11 +220,13 @@ class Region:
         }
         regions = self._read_lines(invoke(coordinate, event | {"step": "discover"})["regions"])
         scanned = [
-            invoke(scan, item)["stack"] for region in regions for item in self._read_lines(region["key"])
+            self._invoke(scan, item, "full scan", STACK_WEIGHT)["stack"]
+            for region in regions
+            for item in self._read_lines(region["key"])
         ]
         totals = invoke(coordinate, event | {"step": "summarize"})["totals"]
         assert (totals["stacks"], totals["notScanned"]) == (len(self.names), 0)
-        self.usage.invocations.update({"run": 1, "region": len(regions), "full scan": len(scanned)})
+        self.usage.invocations["region"] += ESTATE_REGIONS
         return scanned
 
     def _read_lines(self, key: str) -> list[dict[str, Any]]:
@@ -202,15 +244,15 @@ class Region:
         url = self._sqs.get_queue_url(QueueName=queue)["QueueUrl"]
         self._sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "99"})
 
-    def send_events(self, *queues: str) -> list[dict[str, Any]]:
-        """Deliver one batch of write events, and return the responses of the scans that it starts."""
-        started = invoke(
-            route, {"Records": [build_write_event(ACCOUNT, REGION, q, self.now) for q in queues]}
-        )
-        self.usage.invocations.update({"batch": 1, "partial scan": started["scans"]})
+    def send_events(self, *queues: str, weight: int) -> list[dict[str, Any]]:
+        """Deliver a batch that the estate has `weight` times, and return the responses of its scans."""
+        urls = (f"{self._queue_prefix}/{queue}" for queue in queues)
+        batch = {"Records": [build_write_event(ACCOUNT, REGION, url, self.now) for url in urls]}
         responses = []
-        for _ in range(started["scans"]):
+        for _ in range(self._invoke(route, batch, "batch", weight)["scans"]):
             (message,) = self._sqs.receive_message(QueueUrl=self._queue)["Messages"]
-            responses.append(invoke(scan, {"Records": [{"body": message["Body"]}]}))
+            responses.append(
+                self._invoke(scan, {"Records": [{"body": message["Body"]}]}, "partial scan", weight)
+            )
             self._sqs.delete_message(QueueUrl=self._queue, ReceiptHandle=message["ReceiptHandle"])
         return responses

@@ -1,7 +1,6 @@
 """Measure the cost of 10,000 stacks with change events, the delay of an alert, and a burst of events.
 
-One of the estate's 200 regions runs for a simulated day, and its usage is multiplied by 200. That also
-multiplies what a run does only once or once per account, so the figures err on the high side.
+The estate has 50 accounts with 4 regions of 50 stacks. A sample of it runs for a simulated day (`estate.py`).
 """
 
 from __future__ import annotations
@@ -26,83 +25,85 @@ from driftwarden.scan.read.quotas import BACKGROUND_SHARE
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
 from process_change_events.handler import handler as route
 from tests.benchmarks.account_model import AccountModel
-from tests.benchmarks.estate import Region, Usage, build_write_event, invoke
+from tests.benchmarks.estate import ESTATE_STACKS, Region, Usage, build_write_event, invoke
 from tests.benchmarks.history import append_history
 from tests.e2e.emulator import Emulator
 
 ACCOUNTS: Final = [f"{100_000_000_000 + number}" for number in range(50)]
 REGIONS: Final = ("us-east-1", "us-west-2", "eu-west-1", "eu-central-1")
 STACKS: Final = 50
-SCALE: Final = len(ACCOUNTS) * len(REGIONS)
+DEPLOYMENTS: Final = 1_000
+EDITS: Final = 100
 DAYS: Final = 30.4
 
 # Assumptions. The emulator's durations say nothing about AWS.
-SECONDS: Final = {"full scan": 10, "partial scan": 5, "batch": 0.3, "run": 2}
-"""Lambda time per invocation. `run` is one region's part of discovery and the summary."""
-TRANSITIONS: Final = {"full scan": 3, "region": 3, "run": 2}
-"""Billed Step Functions transitions. `run` is a region's part of the run's other states."""
+SECONDS: Final = {"full scan": 10, "partial scan": 5, "batch": 0.3, "region": 2}
+"""Lambda time per invocation. `region` is one region's part of a run's discovery and summary."""
+TRANSITIONS: Final = {"full scan": 3, "region": 4}
+"""Billed Step Functions transitions. Every region is assumed to have a scan in every run."""
 DELIVERY_SECONDS: Final = 30
 """From an API call until its event is in the queue."""
 EVENTS_PER_DEPLOYMENT: Final = 30
-UNRELATED_EVENTS: Final = 100
-"""Write events per region and day that concern no stack. Each arrives in a batch of its own."""
+UNRELATED_EVENTS: Final = 20_000
+"""Write events per day that concern no stack. Each is assumed to arrive in a batch of its own."""
 FIXED_USD: Final = 3 + 2 * 3 + 12 * 0.3 + 8 * 0.1 + 0.55
 """The KMS key, two dashboards, the fleet's metrics, the alarms and the polling of two idle queues."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Day:
-    """One region's usage in a day with change events, and in one run without them."""
+    """The estate's usage in a day with change events, and in one run without them."""
 
     with_events: Usage
     hourly_run: Usage
-    scans: Counter[str]
     edit_response: dict[str, Any]
 
 
 @pytest.fixture(scope="module")
 def day() -> Iterator[Day]:
-    """Five deployments (10%) and one edit (2%, because half an edit cannot be simulated)."""
+    """A day after the first run, in which 10% of the stacks are deployed and 1% are edited."""
     with (
         Emulator(enforce_iam=False) as emulator,
         emulator.as_environment(),
         pytest.MonkeyPatch.context() as patch,
     ):
-        region = Region(emulator, patch, STACKS)
+        region = Region(emulator, patch)
         region.run_fleet()
         region.take_usage()
-        scans: Counter[str] = Counter()
+        scans: list[str] = []
         for hour in range(24):
-            if hour % 5 == 0:
+            if hour == 3:
                 region.deploy(name := region.names[hour])
                 # Two batches of the deployment's own events, each of which starts a partial scan.
                 for _ in range(2):
-                    region.send_events(f"{name}-A", f"{name}-B")
+                    assert region.send_events(f"{name}-A", f"{name}-B", weight=DEPLOYMENTS)
             if hour == 8:
                 region.edit(queue := f"{region.names[-1]}-A")
-                (response,) = region.send_events(queue)
+                (response,) = region.send_events(queue, weight=EDITS)
             region.now += timedelta(hours=1)
-            scans.update(region.run_fleet())
-        for _ in range(UNRELATED_EVENTS):
-            region.send_events("unrelated")
+            scans += region.run_fleet()
+        assert not region.send_events("inbox", weight=UNRELATED_EVENTS)
+        assert set(scans) == set(region.names), "every stack is scanned within a day"
         with_events = region.take_usage()
         region.run_fleet(watch_events=False)
         hourly_run = region.take_usage()
-    yield Day(with_events=with_events, hourly_run=hourly_run, scans=scans, edit_response=response)
+    yield Day(with_events=with_events, hourly_run=hourly_run, edit_response=response)
 
 
 def compute_bill(usage: Usage, events: int) -> dict[str, float]:
-    """Return the estate's monthly USD at us-east-1 list prices, for one region's daily usage."""
+    """Return the estate's monthly USD at us-east-1 list prices, for a day's usage."""
     counts = usage.invocations
     scans = counts["full scan"] + counts["partial scan"]
-    invocations = scans + counts["batch"] + counts["run"]
-    by_service = Counter(service for service, _ in usage.hub.elements())
-    # Step Functions reads one object and writes two for each region with scans.
-    writes = usage.hub["s3", "PutObject"] + usage.hub["s3", "ListObjectsV2"] + 2 * counts["region"]
-    s3_requests = by_service["s3"] + 3 * counts["region"]
+    invocations = scans + counts["batch"] + counts["region"]
+    by_service = Counter[str]()
+    for (service, _), count in usage.hub.items():
+        by_service[service] += count
+    # Step Functions reads each region's list of scans, which discovery writes, and writes two results.
+    writes = usage.hub["s3", "PutObject"] + usage.hub["s3", "ListObjectsV2"] + 3 * counts["region"]
+    s3_requests = by_service["s3"] + 4 * counts["region"]
     queue_requests = by_service["sqs"] + 3 * events + 2 * counts["partial scan"]
     # GB-months: reports and pages and access logs for 400 days, replaced objects for 30.
-    storage = (scans * 25e-6 + s3_requests * 0.7e-6) * 400 / DAYS + scans * 40e-6 + counts["run"] * 400e-6
+    storage = (scans * 25e-6 + s3_requests * 0.7e-6) * 400 / DAYS + scans * 40e-6 + counts["region"] * 400e-6
     daily = {
         "Lambda": sum(counts[name] * time for name, time in SECONDS.items()) * 1.33334e-5
         + invocations * 2e-7,
@@ -114,7 +115,7 @@ def compute_bill(usage: Usage, events: int) -> dict[str, float]:
         "EventBridge, SQS and SNS": events * 1e-6 + queue_requests * 5e-7 + by_service["sns"] * 2e-5,
         "Logs and X-Ray": (scans * 5e-6 + (invocations - scans) * 2e-6) * 0.5 + invocations * 5e-6,
     }
-    return {name: round(usd * SCALE * DAYS, 2) for name, usd in daily.items()} | {"Fixed": FIXED_USD}
+    return {name: round(usd * DAYS, 2) for name, usd in daily.items()} | {"Fixed": FIXED_USD}
 
 
 def report(name: str, capsys: pytest.CaptureFixture[str], **figures: Any) -> None:
@@ -125,12 +126,14 @@ def report(name: str, capsys: pytest.CaptureFixture[str], **figures: Any) -> Non
 
 def test_bill_and_requests(benchmark: Any, day: Day, capsys: pytest.CaptureFixture[str]) -> None:
     usage, hourly = day.with_events, day.hourly_run
-    bill = benchmark.pedantic(lambda: compute_bill(usage, 5 * EVENTS_PER_DEPLOYMENT + 1 + UNRELATED_EVENTS))
+    bill = benchmark.pedantic(
+        lambda: compute_bill(usage, DEPLOYMENTS * EVENTS_PER_DEPLOYMENT + EDITS + UNRELATED_EVENTS)
+    )
     share, watched_share = (
         usage.requests / (24 * hourly.requests),
         usage.watched.total() / (24 * hourly.watched.total()),
     )
-    monthly_reads = usage.watched.total() * SCALE * DAYS
+    monthly_reads = usage.watched.total() * DAYS
     report(
         "10,000 stacks with change events",
         capsys,
@@ -138,14 +141,13 @@ def test_bill_and_requests(benchmark: Any, day: Day, capsys: pytest.CaptureFixtu
         bill=bill,
         guardduty_usd=round(monthly_reads * 4e-6),
         second_trail_usd=round(monthly_reads * 2e-5),
-        daily_requests=usage.requests * SCALE,
-        hourly_daily_requests=24 * hourly.requests * SCALE,
+        daily_requests=usage.requests,
+        hourly_daily_requests=24 * hourly.requests,
         share=round(share, 3),
         watched_share=round(watched_share, 3),
-        reads_per_scan=round(hourly.watched.total() / STACKS),
+        reads_per_scan=round(hourly.watched.total() / ESTATE_STACKS),
         invocations=usage.invocations,
     )
-    assert len(day.scans) == STACKS, "every stack is scanned within a day"
     assert sum(bill.values()) <= 150
     assert max(share, watched_share) <= 0.1
 
@@ -233,7 +235,9 @@ def test_burst_loses_no_edit_and_leaves_half_of_each_quota(
     }
     assert scanned == set(edits)
     assert all(group in scan["roleArn"] for group, scans in hub.groups.items() for scan in scans)
-    requests = {key: count // STACKS for key, count in day.hourly_run.watched.items() if count >= STACKS}
+    requests = {
+        key: count // ESTATE_STACKS for key, count in day.hourly_run.watched.items() if count >= ESTATE_STACKS
+    }
     longest = max(map(len, hub.groups.values()))
     queued = AccountModel(requests, share=BACKGROUND_SHARE, seed=0).run_fleet(longest, 1)
     control = AccountModel(requests, share=BACKGROUND_SHARE, seed=0).run_fleet(longest, STACKS)
