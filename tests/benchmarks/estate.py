@@ -28,6 +28,8 @@ ESTATE_REGIONS: Final = 200
 SAMPLE_STACKS: Final = 10
 STACK_WEIGHT: Final = ESTATE_STACKS // SAMPLE_STACKS
 
+_SHARDS: Final = 10
+"""An upper bound for the invocations that list the accounts, and for the pages of a listing."""
 _STACK_PREFIXES: Final = (HISTORIES, LATEST)
 _BUS: Final = "arn:aws:events:us-east-1:999999999999:event-bus/changes"
 _CLOCK_USERS: Final = ("scan_stack.run", "coordinate_fleet.schedule", "coordinate_fleet.summary")
@@ -118,8 +120,8 @@ def invoke(handler: Handler, event: dict[str, Any]) -> dict[str, Any]:
 class Region:
     """CloudFormation stacks with a trail and a forwarding rule, and the deployment's bucket and queues.
 
-    Each request counts as often as the estate would send it: once per `STACK_WEIGHT` stacks, or once per
-    region. The latter includes what a run does only once or once per account, so counts err on the high side.
+    Each request counts as often as the estate would send it. In discovery and the summary, that is once per
+    stack for a stack's objects, once per shard for the fleet's, and once per region for a request to an account.
     """
 
     def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch) -> None:
@@ -146,9 +148,8 @@ class Region:
             if client not in (self._sqs, self._stacks, self._s3):
                 is_hub = client._get_credentials().access_key == own_key and operation != "AssumeRole"
                 counter = self.usage.hub if is_hub else self.usage.watched
-                weight = (
-                    STACK_WEIGHT if parameters.get("Key", "").startswith(_STACK_PREFIXES) else ESTATE_REGIONS
-                )
+                is_stack = parameters.get("Key", "").startswith(_STACK_PREFIXES)
+                weight = STACK_WEIGHT if is_stack else _SHARDS if is_hub else ESTATE_REGIONS
                 with self._lock:
                     counter[client.meta.service_model.service_name, operation] += self._weight or weight
             return send(client, operation, parameters)
@@ -226,7 +227,7 @@ class Region:
         ]
         totals = invoke(coordinate, event | {"step": "summarize"})["totals"]
         assert (totals["stacks"], totals["notScanned"]) == (len(self.names), 0)
-        self.usage.invocations["region"] += ESTATE_REGIONS
+        self.usage.invocations["coordinator"] += _SHARDS + 3
         return scanned
 
     def _read_lines(self, key: str) -> list[dict[str, Any]]:
@@ -243,6 +244,13 @@ class Region:
         """Change a queue by hand."""
         url = self._sqs.get_queue_url(QueueName=queue)["QueueUrl"]
         self._sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "99"})
+
+    def send_unrelated_events(self, accounts: int, weight: int) -> None:
+        """Deliver a batch of events that match no stack, each from another account."""
+        records = [
+            build_write_event(f"{number:012}", REGION, "other", self.now) for number in range(accounts)
+        ]
+        assert not self._invoke(route, {"Records": records}, "batch", weight)["scans"]
 
     def send_events(self, *queues: str, weight: int) -> list[dict[str, Any]]:
         """Deliver a batch that the estate has `weight` times, and return the responses of its scans."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 import json
+import math
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.reports.history.schedule import SLOTS_PER_REGION
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.change_events.resource_index import build_resource_index
@@ -25,7 +27,7 @@ from driftwarden.scan.read.quotas import BACKGROUND_SHARE
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
 from process_change_events.handler import handler as route
 from tests.benchmarks.account_model import AccountModel
-from tests.benchmarks.estate import ESTATE_STACKS, Region, Usage, build_write_event, invoke
+from tests.benchmarks.estate import ESTATE_REGIONS, ESTATE_STACKS, Region, Usage, build_write_event, invoke
 from tests.benchmarks.history import append_history
 from tests.e2e.emulator import Emulator
 
@@ -37,15 +39,19 @@ EDITS: Final = 100
 DAYS: Final = 30.4
 
 # Assumptions. The emulator's durations say nothing about AWS.
-SECONDS: Final = {"full scan": 10, "partial scan": 5, "batch": 0.3, "region": 2}
-"""Lambda time per invocation. `region` is one region's part of a run's discovery and summary."""
-TRANSITIONS: Final = {"full scan": 3, "region": 4}
-"""Billed Step Functions transitions. Every region is assumed to have a scan in every run."""
+SECONDS: Final = {"full scan": 10, "partial scan": 5, "batch": 0.3, "coordinator": 30}
+"""Lambda time per invocation."""
+REGION_MAPS: Final = ESTATE_REGIONS * SLOTS_PER_REGION + DEPLOYMENTS + EDITS
+"""How often per day a run has scans in a region, at most. Each time, it starts a child execution."""
+TRANSITIONS: Final = 3
+"""Billed Step Functions transitions per scan, region and coordinator invocation."""
 DELIVERY_SECONDS: Final = 30
 """From an API call until its event is in the queue."""
 EVENTS_PER_DEPLOYMENT: Final = 30
 UNRELATED_EVENTS: Final = 20_000
-"""Write events per day that concern no stack. Each is assumed to arrive in a batch of its own."""
+"""Write events per day that concern no stack."""
+BATCHES: Final = 2 * 24 * 3600 // BATCH_WINDOW_SECONDS
+"""They keep both instances of the change event function busy all day."""
 FIXED_USD: Final = 3 + 2 * 3 + 12 * 0.3 + 8 * 0.1 + 0.55
 """The KMS key, two dashboards, the fleet's metrics, the alarms and the polling of two idle queues."""
 
@@ -82,7 +88,7 @@ def day() -> Iterator[Day]:
                 (response,) = region.send_events(queue, weight=EDITS)
             region.now += timedelta(hours=1)
             scans += region.run_fleet()
-        assert not region.send_events("inbox", weight=UNRELATED_EVENTS)
+        region.send_unrelated_events(math.ceil(UNRELATED_EVENTS / BATCHES), BATCHES)
         assert set(scans) == set(region.names), "every stack is scanned within a day"
         with_events = region.take_usage()
         region.run_fleet(watch_events=False)
@@ -94,20 +100,21 @@ def compute_bill(usage: Usage, events: int) -> dict[str, float]:
     """Return the estate's monthly USD at us-east-1 list prices, for a day's usage."""
     counts = usage.invocations
     scans = counts["full scan"] + counts["partial scan"]
-    invocations = scans + counts["batch"] + counts["region"]
+    invocations = scans + counts["batch"] + counts["coordinator"]
     by_service = Counter[str]()
     for (service, _), count in usage.hub.items():
         by_service[service] += count
     # Step Functions reads each region's list of scans, which discovery writes, and writes two results.
-    writes = usage.hub["s3", "PutObject"] + usage.hub["s3", "ListObjectsV2"] + 3 * counts["region"]
-    s3_requests = by_service["s3"] + 4 * counts["region"]
+    writes = usage.hub["s3", "PutObject"] + usage.hub["s3", "ListObjectsV2"] + 3 * REGION_MAPS
+    s3_requests = by_service["s3"] + 4 * REGION_MAPS
     queue_requests = by_service["sqs"] + 3 * events + 2 * counts["partial scan"]
-    # GB-months: reports and pages and access logs for 400 days, replaced objects for 30.
-    storage = (scans * 25e-6 + s3_requests * 0.7e-6) * 400 / DAYS + scans * 40e-6 + counts["region"] * 400e-6
+    # GB-months. Reports (25 KB) and access logs (0.7 KB) are kept for 400 days. The objects that a scan
+    # (40 KB) or a run (80 MB) replaces are kept for 30.
+    storage = (scans * 25e-6 + s3_requests * 0.7e-6) * 400 / DAYS + scans * 40e-6 + 24 * 0.08
     daily = {
         "Lambda": sum(counts[name] * time for name, time in SECONDS.items()) * 1.33334e-5
         + invocations * 2e-7,
-        "Step Functions": sum(counts[name] * number for name, number in TRANSITIONS.items()) * 2.5e-5,
+        "Step Functions": (counts["full scan"] + counts["coordinator"] + REGION_MAPS) * TRANSITIONS * 2.5e-5,
         "S3 requests": writes * 5e-6 + (s3_requests - writes) * 4e-7,
         "S3 storage": storage * 0.023,
         # Besides the scans' own requests, S3 needs a bucket key for each new session.
@@ -115,7 +122,7 @@ def compute_bill(usage: Usage, events: int) -> dict[str, float]:
         "EventBridge, SQS and SNS": events * 1e-6 + queue_requests * 5e-7 + by_service["sns"] * 2e-5,
         "Logs and X-Ray": (scans * 5e-6 + (invocations - scans) * 2e-6) * 0.5 + invocations * 5e-6,
     }
-    return {name: round(usd * DAYS, 2) for name, usd in daily.items()} | {"Fixed": FIXED_USD}
+    return {name: round(usd * DAYS, 2) for name, usd in daily.items()} | {"Fixed": round(FIXED_USD, 2)}
 
 
 def report(name: str, capsys: pytest.CaptureFixture[str], **figures: Any) -> None:

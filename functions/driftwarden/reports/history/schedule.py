@@ -14,6 +14,8 @@ from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory, FindingState
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
+SLOTS_PER_REGION: Final = 4
+"""Times of day at which a region's stacks are scanned. Each run pays for every region that has a scan."""
 EVENT_GRACE: Final = timedelta(minutes=30)
 """How long after a scan found an edit its event can still be in a queue."""
 
@@ -94,9 +96,12 @@ def _has_expired_entry(history: FindingHistory, now: str) -> bool:
 
 
 def _get_day_number(history: FindingHistory, timestamp: str) -> float:
-    """Count days that start at a time derived from the stack's name, which spreads the scans over the day."""
-    offset = zlib.crc32(f"{history.account}/{history.region}/{history.stack}".encode(errors="replace"))
-    return (parse_timestamp(timestamp).timestamp() + offset) // FULL_SCAN_INTERVAL.total_seconds()
+    """Count days that start at a time derived from the stack, which spreads the scans over the day."""
+    region, stack = (
+        zlib.crc32(ascii(key).encode()) for key in ((history.account, history.region), history.stack)
+    )
+    day = FULL_SCAN_INTERVAL.total_seconds()
+    return (parse_timestamp(timestamp).timestamp() + region + stack * day / SLOTS_PER_REGION) // day
 
 
 def _build_notice(logical_id: str) -> Notice:

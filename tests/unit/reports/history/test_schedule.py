@@ -69,7 +69,7 @@ def test_unknown_revision_is_always_due() -> None:
 
 def test_daily_scans_are_spread_over_the_day() -> None:
     hours = [f"2026-03-02T{hour:02}:59:00Z" for hour in range(24)]
-    histories = [build_history(f"Stack{number}") for number in range(480)]
+    histories = [build_history(f"Stack{number}", account=f"{number // 4:012}") for number in range(480)]
     first = Counter(next(now for now in hours if is_scan_due(history, "r", now, {})) for history in histories)
     assert len(first) == 24
     assert max(first.values()) < 40
