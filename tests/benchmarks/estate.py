@@ -120,8 +120,8 @@ def invoke(handler: Handler, event: dict[str, Any]) -> dict[str, Any]:
 class Region:
     """CloudFormation stacks with a trail and a forwarding rule, and the deployment's bucket and queues.
 
-    Each request counts as often as the estate would send it. In discovery and the summary, that is once per
-    stack for a stack's objects, once per shard for the fleet's, and once per region for a request to an account.
+    Each request counts as often as the estate would send it. In discovery and the summary, that is per stack
+    for a stack's objects, per shard for the fleet's, and per region for a request to an account.
     """
 
     def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch) -> None:
