@@ -106,7 +106,7 @@ class PublishError(DriftwardenError):
 
 
 class NoSubscriber(PublishError):
-    """An alert was not published, because its topic has no confirmed subscriber."""
+    """An alert stays due, because its topic has no confirmed subscriber or they could not be listed."""
 
 
 class UnsupportedVersion(PublishError):

@@ -9,7 +9,7 @@ from typing import Final
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
+from driftwarden.notifications.alert.message import Alert, format_subject
 from driftwarden.notifications.sinks.base import DeliveryResult
 from driftwarden.reports.document import ScanReport
 
@@ -75,9 +75,8 @@ def build_failure_alert(document: ScanReport, results: Mapping[str, DeliveryResu
             for name, result in results.items()
         ],
     }
-    subject = f"WARNING [undelivered] {region}: delivery to {names} failed for {stack}"
     return Alert(
-        subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH],
+        subject=format_subject("warning", "undelivered", stack, f"delivery to {names} failed", region),
         text="\n".join(lines),
         json=dumps(payload).decode(),
         attributes={"stack": stack, "region": region, "kind": "undelivered"},

@@ -75,7 +75,7 @@ class PublishResult:
     Attributes:
         location: Location of the stored report, or None if storing it failed.
         alerted: Whether the alert was published; None if none was due.
-        lacks_subscriber: The alert stays due because its topic has no confirmed subscriber.
+        lacks_subscriber: The alert stays due because no confirmed subscriber of its topic is known.
         repeat: True if findings are open and none has changed.
         problems: Redacted error messages.
         deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
@@ -203,7 +203,7 @@ class ReportPublisher:
             location=location,
             alerted=alerted,
             lacks_subscriber=isinstance(alert_error, NoSubscriber),
-            repeat=_get_unchanged_since(changes) is not None,
+            repeat=changes.change == "persisting" and bool(changes.reminders or changes.unchanged),
             problems=tuple(problems),
             deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
             nested=tuple(after.nested) if after.destroyed_at or not document.error else (),
@@ -356,14 +356,13 @@ def _has_scan_failure(history: FindingHistory) -> bool:
 
 def _build_alert(
     document: ScanReport, scan: _RecordedScan, location: ReportLocation | None, storage_error: str
-) -> Alert | None:
+) -> Alert:
     # Imported lazily: most scans send no alert.
     from driftwarden.notifications.alert.message import AlertContext, build_alert
 
     context = AlertContext(
         location=location,
         changes=scan.changes,
-        unchanged_since=_get_unchanged_since(scan.changes),
         storage_error=storage_error,
         owner=scan.after.owner,
     )
@@ -379,9 +378,3 @@ def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
         for finding in document.findings
     ]
     return document.model_copy(update={"findings": findings})
-
-
-def _get_unchanged_since(changes: AlertableChanges) -> str | None:
-    if changes.change != "persisting":
-        return None
-    return max((finding.since for finding in changes.listed), default=None)

@@ -64,7 +64,7 @@ def summarize_children(findings: Iterable[Finding]) -> tuple[list[Finding], list
             shown.append(finding)
     summaries = []
     for collection, counts in omitted.items():
-        levels = ", ".join(f"{counts[level]:,} {level}" for level in SeverityLevel if counts[level])
+        levels = format_levels(counts.elements())
         summaries.append(escape_controls(f"{collection}: {counts.total():,} more additions ({levels})"))
     return shown, summaries
 
@@ -115,6 +115,12 @@ def format_description(stack: StackRef, finding: Finding) -> str:
     return f"{text}{f': {difference}' if difference else ''}. {reason[:1].upper()}{reason[1:]}."
 
 
+def format_levels(levels: Iterable[SeverityLevel]) -> str:
+    """Count severities, most severe first, as in `1 critical, 2 low`."""
+    counts = Counter(levels)
+    return ", ".join(f"{counts[level]:,} {level}" for level in SeverityLevel if counts[level])
+
+
 def format_rule_ids(finding: Finding) -> str:
     """Format the severity rule and its controls, such as `L-TRAIL, CloudTrail.1`."""
     return ", ".join((finding.severity.rule, *finding.severity.controls))
@@ -136,7 +142,8 @@ def format_suppression(suppression: Suppression) -> str:
 def format_suppressed(finding: Finding) -> str:
     """Format a suppressed finding on one line, with its severity and what suppresses it."""
     cause = format_suppression(finding.suppression) if finding.suppression else ""
-    return f"{format_resource(finding)} {format_path(finding.path)}: {cause} [{finding.severity.level}]"
+    path = escape_controls(format_path(finding.path))
+    return f"{format_resource(finding)} {path}: {cause} [{finding.severity.level}]"
 
 
 def format_resource(item: Finding | ResourceResult) -> str:

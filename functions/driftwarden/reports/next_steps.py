@@ -69,11 +69,19 @@ class StackCommands:
             self._format("explain", logical_id),
         )
 
-    def build_history_step(self) -> NextStep:
-        """Return the step that lists the stack's tracked findings."""
-        return NextStep(
-            "To list the open findings", format_cli_command(self.deployment, "status", self.ref.name)
-        )
+    def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
+        """Yield one command each to revert, accept and explain a finding. `explain` has the full advice."""
+        if not finding.revertible:
+            yield NextStep("A revert cannot restore this. The details say how to recover it")
+        elif self.gate:
+            yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
+        else:
+            yield NextStep("Revert", self.format_drift("--revert", "--only", finding.id))
+        if finding.path:
+            yield NextStep(
+                "Accept", self.format_drift("--accept", "--only", finding.id, "--reason", "intended")
+            )
+        yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
         """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
@@ -95,7 +103,7 @@ class StackCommands:
         if len(changes) > MAX_ADVISED_FINDINGS:
             yield NextStep(
                 "For the commands of the other findings, open the HTML report or create one",
-                self._format_drift("--format", "html", "-o", "report.html"),
+                self.format_drift("--format", "html", "-o", "report.html"),
             )
 
     def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
@@ -106,7 +114,7 @@ class StackCommands:
         if finding.revertible:
             yield NextStep(
                 f"To undo {name} (shows a plan and asks first)",
-                self._format_drift("--revert", "--only", location),
+                self.format_drift("--revert", "--only", location),
             )
         else:
             yield NextStep(
@@ -117,7 +125,7 @@ class StackCommands:
             return
         yield NextStep(
             "To keep it, update the app and deploy, or run",
-            self._format_drift("--accept", "--only", location),
+            self.format_drift("--accept", "--only", location),
         )
         # A report cannot tell a mask in the state from a value that the scan redacted.
         if finding.expected == MASK:
@@ -126,9 +134,11 @@ class StackCommands:
                 "Use a secret reference in the app, or add an ignore rule"
             )
 
-    def _format_drift(self, *arguments: str) -> str:
+    def format_drift(self, *arguments: str) -> str:
+        """Return a `drift` command that compares as the scanner does."""
+        strict = ("--strict",) if self.ref.source is SourceKind.CDKD else ()
         undeclared = ("--undeclared", "ignore") if self.ignores_undeclared else ()
-        return self._format("drift", "--strict", *arguments, *undeclared)
+        return self._format("drift", *strict, *arguments, *undeclared)
 
     def _format(self, command: str, *arguments: str) -> str:
         return format_cli_command(

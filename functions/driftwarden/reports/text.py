@@ -225,7 +225,8 @@ def _format_summary(report: StackReport) -> StyledLine:
         complete = not any(
             _is_partly_compared(r) or r.cause or r.outcome is Outcome.NOT_SUPPORTED for r in report.resources
         )
-        glyph, style = ("✓", "good") if complete else ("⚠", "warn")
+        is_tolerated = any(f.suppression and f.suppression.is_exception for f in report.findings)
+        glyph, style = ("✓", "good") if complete and not is_tolerated else ("⚠", "warn")
         return StyledLine(f"{glyph} {_format_stack(report)}: {verdict} — {coverage}", style)  # type: ignore[arg-type]
     return StyledLine(
         f"⚠ {_format_stack(report)}: no drift detected, but NOTHING was compared — {coverage}", "warn"

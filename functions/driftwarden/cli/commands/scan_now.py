@@ -16,18 +16,17 @@ from typing import Any, Final
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.errors import DriftwardenError, UsageError
-from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
+from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
-from driftwarden.notifications.alert.content import AlertContext, build_alert_content
-from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
+from driftwarden.reports.text import format_report
 
 _MAX_CONCURRENT_SCANS: Final = 8
-_MAX_PRINTED_FINDINGS: Final = 100
 _POLL_SECONDS: Final = 2
 
 
@@ -148,10 +147,17 @@ def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
     report = result.report
     if report is None:
         return [f"{result.name}: {result.message}"]
-    if report.exit_status == CLEAN:
-        checked = f"{report.summary.checked:,} of {report.summary.resources:,} resources fully checked"
-        return [f"Stack {report.stack} in {report.region}: no drift, {checked}. {result.message}".rstrip()]
+    if report.error:
+        return [
+            f"{report.stack} ({report.region}): the scan failed: {escape_controls(report.error.message)}",
+            result.message,
+        ]
+    *details, summary = (line.text for line in format_report(report.to_stack_report()))
+    if not details:
+        return [f"{summary}. {result.message}".rstrip()]
     key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
-    context = AlertContext(location=deployment.reports.get_location(key))
-    text = format_alert_text(build_alert_content(report, context, limit=_MAX_PRINTED_FINDINGS))
-    return ["", *text.splitlines(), result.message, ""]
+    return [
+        *details,
+        f"{summary}. {result.message}".rstrip(),
+        f"Report: {deployment.reports.get_location(key).uri}",
+    ]

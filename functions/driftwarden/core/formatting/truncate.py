@@ -26,6 +26,13 @@ def shorten(text: str, limit: int) -> str:
     return f"{escaped[:limit]}... ({len(text):,} characters)"
 
 
+def shorten_middle(text: str, limit: int) -> str:
+    """Escape control characters and cut to `limit` characters. The end stays, because names differ there."""
+    escaped = escape_controls(text if len(text) <= 2 * limit else text[:limit] + text[-limit:])
+    head = limit // 3
+    return escaped if len(escaped) <= limit else f"{escaped[:head]}...{escaped[head + 3 - limit :]}"
+
+
 def format_json(value: Any) -> str:
     """Format a value as compact JSON."""
     return dumps(value).decode()
@@ -45,10 +52,15 @@ def format_excerpt(value: Any) -> str:
 def format_excerpt_pair(before: Any, after: Any) -> tuple[str, str]:
     """Format two values as truncated JSON, starting shortly before their first difference."""
     texts = _dump_unescaped(before), _dump_unescaped(after)
-    lengths = range(min(map(len, texts)) + 1)
-    common_length = bisect_left(lengths, True, key=lambda length: texts[0][:length] != texts[1][:length]) - 1
-    start = max(common_length - _CONTEXT_LENGTH, 0)
+    start = find_excerpt_start(*texts)
     return _truncate(texts[0], start), _truncate(texts[1], start)
+
+
+def find_excerpt_start(first: str, second: str) -> int:
+    """Return an index shortly before the first difference between two texts."""
+    lengths = range(min(len(first), len(second)) + 1)
+    common_length = bisect_left(lengths, True, key=lambda length: first[:length] != second[:length]) - 1
+    return max(common_length - _CONTEXT_LENGTH, 0)
 
 
 def _dump_unescaped(value: Any) -> str:

@@ -3,23 +3,28 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.content import AlertContext, build_alert_content
-from driftwarden.notifications.alert.text import format_alert_text, format_clean_summary, format_counts
+from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.reports.document import ScanReport
 
-__all__ = ["MAX_BYTES", "MAX_SUBJECT_LENGTH", "Alert", "AlertContext", "build_alert"]
+__all__ = ["MAX_BYTES", "MAX_SUBJECT_LENGTH", "Alert", "AlertContext", "build_alert", "format_subject"]
 
 MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes, which includes message attributes."""
 MAX_SUBJECT_LENGTH: Final = 100
+_MIN_NAME_LENGTH: Final = 40
+_NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackResource[0-9A-F]{8}")
 _LIST_LIMITS: Final = (60, 20, 5, 0)
-_LEVEL_BY_KIND: Final = {"failed": "error", "resolved": "info"}
+_TEXT_ATTRIBUTES: Final = ("stack", "region", "source", "account", "owner", "kind", "severity", "change")
+_LEVEL_BY_KIND: Final = {"failed": "error", "resolved": "info", "ended": "info"}
 """Starts the subject of an alert that has no finding with a severity."""
 
 
@@ -38,14 +43,8 @@ class Alert:
         return json.dumps({"default": self.text, "email": self.text, "sms": self.subject, **json_by_protocol})
 
 
-def build_alert(document: ScanReport, context: AlertContext) -> Alert | None:
-    """Build the alert for a scan, truncating its lists to fit the SNS size limit.
-
-    Returns:
-        The alert, or None if the scan is clean and nothing else is due.
-    """
-    if document.exit_status == CLEAN and not (context.changes and context.changes.is_alert_due):
-        return None
+def build_alert(document: ScanReport, context: AlertContext) -> Alert:
+    """Build the alert that is due for a scan, truncating its lists to fit the SNS size limit."""
     return fit_to_sns_limit(
         lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit)), _LIST_LIMITS
     )
@@ -66,37 +65,39 @@ def fit_to_sns_limit(build: Callable[[int], Alert], limits: Sequence[int]) -> Al
 
 
 def _build_from_payload(payload: dict[str, Any]) -> Alert:
+    level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
+    headline = payload["headline"] + (
+        " (unchanged)" if payload["repeat"] and payload["kind"] != "drift" else ""
+    )
     return Alert(
-        subject=_format_subject(payload),
+        subject=format_subject(level, payload["kind"], payload["stack"], headline, payload["region"]),
         text=format_alert_text(payload),
         json=dumps(payload).decode(),
         attributes={
-            "stack": payload["stack"],
-            "region": payload["region"],
-            "source": payload["source"],
-            **{name: payload[name] for name in ("account", "owner") if payload.get(name)},
+            **{name: payload[name] for name in _TEXT_ATTRIBUTES if payload.get(name)},
             "exitStatus": str(payload["exitStatus"]),
-            "kind": payload["kind"],
-            **({"severity": payload["severity"]} if "severity" in payload else {}),
             "repeat": "true" if payload["repeat"] else "false",
-            **({"change": payload["change"]} if "change" in payload else {}),
         },
     )
 
 
-def _format_subject(payload: dict[str, Any]) -> str:
-    """Format `HIGH [drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
-    summary = payload["error"]["class"] if "error" in payload else format_counts(payload["summary"])
-    summary = summary or format_clean_summary(payload)
-    tail = f" {payload['region']}: {summary}" + (" (unchanged)" if payload["repeat"] else "")
-    level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
-    head = f"{level.upper()} [{payload['kind']}] "
-    stack, tail = _to_ascii(payload["stack"]), _to_ascii(tail)
-    available = max(MAX_SUBJECT_LENGTH - len(head) - len(tail), 0)
-    if len(stack) > available:
-        stack = f"{stack[: max(available - 3, 0)]}..."
-    return f"{head}{stack}{tail}"[:MAX_SUBJECT_LENGTH]
+def format_subject(level: str, kind: str, name: str, summary: str, region: str = "") -> str:
+    """Format `HIGH [drift] Shop us-east-1: Orders drifted` as ASCII, within the length that SNS allows.
 
-
-def _to_ascii(text: str) -> str:
-    return text.encode("ascii", "replace").decode()
+    Args:
+        level: A severity, or `error`, `warning` or `info`.
+        kind: The alert's `kind` attribute.
+        name: The stack, fleet or account. It loses what the CDK repeats in a nested stack's name, and then
+            as much of its middle as needed.
+        summary: What happened. It is cut only to leave room for a long name.
+        region: The stack's region, if any.
+    """
+    head, place = f"{level.upper()} [{kind}] ", f" {region}: " if region else ": "
+    name = _NESTED_STACK_NAME.sub(r"\1", name)
+    room = MAX_SUBJECT_LENGTH - len(head) - len(place)
+    name = shorten_middle(name, max(room - len(summary), _MIN_NAME_LENGTH))
+    return (
+        escape_controls(f"{head}{name}{place}{summary}")
+        .encode("ascii", "replace")
+        .decode()[:MAX_SUBJECT_LENGTH]
+    )

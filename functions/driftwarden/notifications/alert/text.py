@@ -1,192 +1,159 @@
-"""Renders an alert as plain text for email."""
+"""Renders the JSON payload of an alert as plain text that fits on a phone.
+
+The text lists only what the alert is about: at most 15 lines for one finding, and three lines per finding for
+several. The payload and the report have the rest.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
 
-from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.formatting.change_summary import format_change_summary
-from driftwarden.reports.display import IDENTIFIER_LABELS, SIDES, format_id
+from driftwarden.core.formatting.truncate import find_excerpt_start, format_json, shorten_middle
 
-_CHANGE_LABELS: Final = {
-    "new": "new",
-    "changed": "changed again",
-    "raised": "increased in severity",
-    "closed": "resolved",
-    "overwritten": "overwritten by a deployment",
-    "flapping": "flapping (further changes at this severity are suppressed until the next reminder)",
-    "notices": "to review",
-    "unverified": "still open but not checked",
-    "deferred": "deferred until the deployment ends",
-}
+_MAX_NEW_FINDINGS: Final = 5
+_MAX_PER_GROUP: Final = 3
+_LINE_LENGTH: Final = 100
+_PATH_LENGTH: Final = 80
+_VALUE_LENGTH: Final = 48
+_TEXT_LENGTH: Final = 300
+"""Reasons and errors often end with the fix, so they may wrap."""
+_UPDATE_LABELS: Final = {"changed": ", changed again", "raised": ", raised", "reminder": ", still open"}
+_CERTAINTY_LABELS: Final = {"exact": "By", "operation": "Probably by", "resource only": "Possibly by"}
 
 
-def format_alert_text(content: dict[str, Any]) -> str:
+class _Item(NamedTuple):
+    """The parts of one finding in the text. `resource` is shown only if there is no other item."""
+
+    name: str
+    change: str = ""
+    rating: str = ""
+    origin: str = ""
+    resource: str = ""
+    id: str = ""
+
+
+def format_alert_text(content: Mapping[str, Any]) -> str:
     """Render the payload from `build_alert_content` as plain text."""
-    parts = (
-        format_alert_header,
-        _format_notices,
-        _format_findings,
-        _format_tracked,
-        _format_not_compared,
-        _format_partly_compared,
-        _format_footer,
-    )
-    return "\n".join(line for part in parts for line in part(content))
+    return "\n".join((*format_body(content), "", *content["nextSteps"], format_link(content)))
 
 
-def format_counts(summary: dict[str, int]) -> str:
-    """Format the non-zero counts, for example `2 drifted, 1 deleted, 3 not compared`."""
-    labels = (("drifted", "drifted"), ("deleted", "deleted"), ("notCompared", "not compared"))
-    return ", ".join(f"{summary[key]:,} {word}" for key, word in labels if summary[key])
-
-
-def format_clean_summary(content: Mapping[str, Any]) -> str:
-    """Say why a scan without findings sends an alert, for example `2 resolved`."""
-    if content["kind"] == "destroyed":
-        return "no longer exists"
-    return _format_updates(content.get("updates", {}), ("notices", "unverified", "overwritten", "closed"))
-
-
-def _format_updates(updates: Mapping[str, int], names: Iterable[str]) -> str:
-    """`closed` includes the overwritten findings, which must not read as resolved."""
-    counts = {**updates, "closed": updates.get("closed", 0) - updates.get("overwritten", 0)}
-    return ", ".join(f"{counts[name]:,} {_CHANGE_LABELS[name]}" for name in names if counts.get(name))
-
-
-def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the summary lines: stack, counts, highest severity and changes since the last alert."""
-    label = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
-    if "error" in content:
-        yield f"{label}: the scan failed."
-        yield ""
-        yield f"{content['error']['class']}: {content['error']['message']}"
-    elif content["kind"] == "destroyed":
-        yield f"{label}: the stack was destroyed."
-    else:
-        summary = content["summary"]
-        yield f"{label}: {format_counts(summary) or format_clean_summary(content)}."
-        yield from _format_partial_scope(content)
-        if "levels" in content:
-            levels = ", ".join(f"{number:,} {level}" for level, number in content["levels"].items())
-            yield f"Highest severity: {content['severity'].upper()} ({levels})."
-        yield f"{summary['checked']:,} of {summary['resources']:,} resources fully checked."
-    yield ""
-    yield f"Scanned {content['startedAt']} to {content['finishedAt']}. Source: {content['source']}."
-    if content["repeat"]:
-        yield f"Unchanged since {content['unchangedSince']}: this repeats an earlier alert."
-    if changes := content.get("updates"):
-        yield f"Since the last alert: {_format_updates(changes, changes)}."
-    if "duringDeployment" in content:
-        yield f"During a deployment: {content['duringDeployment']}."
-
-
-def _format_partial_scope(content: Mapping[str, Any]) -> Iterator[str]:
-    if "scannedResources" not in content:
-        return
-    names = ", ".join(content["scannedResources"])
-    omitted = content["scannedResourceCount"] - len(content["scannedResources"])
-    more = f" and {omitted:,} more" if omitted else ""
-    yield f"Only recently modified resources were scanned: {names}{more}."
-    if number := content["unscannedFindingCount"]:
-        yield f"{number:,} other findings from earlier scans are still open and were not rescanned."
-
-
-def _format_findings(content: dict[str, Any]) -> Iterator[str]:
-    if content["findings"] or "findings" in content["omitted"]:
-        yield from ("", "WHAT CHANGED (expected -> live)")
-    resource = None
-    for entry in content["findings"]:
-        if resource != (resource := entry["logicalId"]):
-            yield f"  {resource} ({entry['type']})"
-            yield from _format_identifiers(entry)
-        yield from format_change_summary(entry, SIDES) if entry["path"] else ["    Not found in AWS."]
-        severity, status = entry["severity"], entry.get("status", {})
-        rule_ids = ", ".join((severity["rule"], *severity.get("controls", ())))
-        rating = f"{severity['level'].upper()}: {severity['reason']} [{rule_ids}] ({entry['kind']})"
-        yield f"      {rating}{format_id(entry.get('id', ''))}"
-        if status.get("state", "new") != "new":
-            yield f"      {status['state']} since {status['since']}, seen {status['count']:,} times"
-        if "who" in status:
-            yield f"      By {ChangeActor(**status['who']).description}"
-    yield from _format_omitted(content, "findings", "findings")
-    yield from (f"    {summary}" for summary in content.get("omittedAdditions", ()))
-
-
-def _format_identifiers(entry: Mapping[str, Any]) -> Iterator[str]:
-    for name, label in IDENTIFIER_LABELS.items():
-        if name in entry:
-            yield f"    {label}: {entry[name]}"
-
-
-def _format_notices(content: dict[str, Any]) -> Iterator[str]:
-    if "notices" in content:
-        yield from ("", "NOTICES")
-        yield from (f"  {notice['severity'].upper()}: {notice['message']}" for notice in content["notices"])
-        yield from _format_remainder(content, "notices")
-
-
-def _format_tracked(content: dict[str, Any]) -> Iterator[str]:
-    for name, heading in (
-        ("unverified", "STILL OPEN, NOT CHECKED"),
-        ("flapping", "FLAPPING"),
-        ("closed", "ENDED" if "overwritten" in content.get("updates", ()) else "RESOLVED"),
-    ):
-        if not content.get(name):
-            continue
-        yield from ("", heading)
-        for entry in content[name]:
-            label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
-            path = f" {entry['path']}" if entry["path"] else ""
-            detail = entry.get("reason", entry["severity"])
-            yield f"  {label}{path}: {detail}, first seen {entry['firstSeen']}"
-        yield from _format_remainder(content, name)
-
-
-def _format_remainder(content: dict[str, Any], name: str) -> Iterator[str]:
-    if (more := content["updates"][name] - len(content[name])) > 0:
-        yield f"  ... and {more:,} more."
-
-
-def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
-    if not content["summary"]["notCompared"]:
-        return
-    yield from ("", "NOT FULLY COMPARED")
-    for entry in content["notCompared"]:
-        reason = f": {entry['reason']}" if entry["reason"] else ""
-        yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
-        yield from _format_identifiers(entry)
-        if "potentialSeverity" in entry:
-            yield f"    Potential severity of undetected drift: {entry['potentialSeverity']}."
-    yield from _format_omitted(content, "notCompared", "resources")
-
-
-def _format_partly_compared(content: dict[str, Any]) -> Iterator[str]:
-    if names := [entry["logicalId"] for entry in content.get("partlyCompared", [])]:
-        yield from (
-            "",
-            f"Some declared values of {', '.join(names)} were not compared. The report lists them.",
-        )
-
-
-def _format_footer(content: dict[str, Any]) -> Iterator[str]:
-    if "warnings" in content:
-        yield from ("", "WARNINGS", *(f"  {text}" for text in content["warnings"]))
-    yield from ("", "WHAT IT MEANS", f"  {content['meaning']}")
-    yield from ("", "NEXT STEP", *(f"  - {step}" for step in content["nextSteps"]))
-    yield from ("", "FULL REPORT")
+def format_link(content: Mapping[str, Any]) -> str:
+    """Return the line that links to the report: its HTML page, unless the scan failed."""
     report = content["report"]
-    if "uri" in report:
-        yield f"  {report['uri']}"
-        yield f"  {report['console']}"
-        if "downloadCommand" in content:
-            yield f"  Download the HTML report: {content['downloadCommand']}"
-    else:
-        yield f"  The report could not be stored: {report['problem']}"
-        yield f"  For details, search the scanner's log for {content['scanId']}."
+    return (
+        f"Report: {report.get('pageConsole') or report.get('console') or 'not stored. ' + report['problem']}"
+    )
 
 
-def _format_omitted(content: dict[str, Any], name: str, noun: str) -> Iterator[str]:
-    if name in content["omitted"]:
-        yield f"  ... and {content['omitted'][name]:,} more {noun}; see the full report."
+def format_body(content: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the lines about the findings and the stack, without commands and links."""
+    items = [*_iter_items(content)]
+    if len(items) == 1:
+        (item,) = items
+        yield from filter(None, (item.name, item.resource, item.change, item.rating, item.origin))
+    for item in items if len(items) > 1 else ():
+        yield f"{item.name} ({item.id})" if item.id else item.name
+        yield from (f"  {text}" for text in (item.change, f"{item.rating} {item.origin}".strip()) if text)
+    if (more := content["updateCount"] - len(items)) > 0:
+        yield f"... and {more:,} more in the report."
+    stack = shorten_middle(content["stack"], _LINE_LENGTH)
+    yield f"Stack {stack}, {content['region']}, account {content['account'] or 'unknown'}"
+    yield from content["notes"]
+
+
+def _iter_items(content: Mapping[str, Any]) -> Iterator[_Item]:
+    if error := content.get("error"):
+        message = shorten_middle(f"{error['class']}: {error['message']}", 2 * _TEXT_LENGTH)
+        yield _Item("The scan failed, so the drift status is unknown.", message)
+    updated = [entry for entry in content["findings"] if entry.get("update", "reminder") != "reminder"]
+    reminders = [entry for entry in content["findings"] if entry.get("update") == "reminder"]
+    shown = (*updated[:_MAX_NEW_FINDINGS], *reminders[:_MAX_PER_GROUP])
+    yield from (_describe_open(entry) for entry in content["findings"] if entry in shown)
+    groups = (
+        (_describe_accepted, content.get("accepted", [])),
+        (_describe_unverified, [entry for entry in content.get("unverified", ()) if "update" in entry]),
+        (_describe_notice, [entry for entry in content.get("notices", ()) if "findingId" not in entry]),
+        (_describe_uncompared, [entry for entry in content["notCompared"] if "update" in entry]),
+        (_describe_ended, [e for e in content["closed"] if e["state"] not in ("accepted", "ignored")]),
+    )
+    for describe, entries in groups:
+        yield from map(describe, entries[:_MAX_PER_GROUP])
+
+
+def _describe_open(entry: Mapping[str, Any]) -> _Item:
+    severity, status = entry["severity"], entry.get("status", {})
+    origin = f"Seen since {status['since']}, author unknown." if status else ""
+    if who := status.get("who"):
+        person = shorten_middle(who["person"] + (f" ({who['role']})" if who.get("role") else ""), 60)
+        origin = f"{_CERTAINTY_LABELS[who['certainty']]} {person} at {who['time']}, with {who['event']}."
+    rating = f"{severity['level'].upper()}{_UPDATE_LABELS.get(entry['update'], '')}: {severity['reason']}."
+    return _describe(entry, _format_change(entry), rating)._replace(origin=origin)
+
+
+def _describe_accepted(entry: Mapping[str, Any]) -> _Item:
+    suppression, drift = entry.get("suppression", {}), entry.get("drift", "the live value differs")
+    at = f" at {suppression['at']}" if "at" in suppression else ""
+    until = f"until {suppression['expires']}" if "expires" in suppression else "with no expiry"
+    # The reason is free text. Quotes keep it apart from our own statements.
+    reason = format_json(shorten_middle(suppression.get("reason", "no reason given"), _TEXT_LENGTH))
+    item = _describe(entry, _format_change(entry), f"{entry['severity'].upper()}, not fixed: {drift}.")
+    origin = f"{entry['state'].capitalize()} by {suppression.get('by', 'a person')}{at}, {until}: {reason}"
+    return item._replace(origin=origin)
+
+
+def _describe_unverified(entry: Mapping[str, Any]) -> _Item:
+    rating = f"{entry['severity'].upper()}, open since {entry['firstSeen']}. This scan could not check it."
+    return _describe(entry, entry["path"], rating)
+
+
+def _describe_notice(entry: Mapping[str, Any]) -> _Item:
+    return _Item(f"{entry['severity'].upper()}: {shorten_middle(entry['message'], 2 * _TEXT_LENGTH)}")
+
+
+def _describe_uncompared(entry: Mapping[str, Any]) -> _Item:
+    level = f" {entry['potentialSeverity']}" if "potentialSeverity" in entry else ""
+    return _describe(entry, f"Not fully compared, so{level} drift could be missed.", entry["reason"])
+
+
+def _describe_ended(entry: Mapping[str, Any]) -> _Item:
+    if not entry["type"]:
+        return _Item(f"{entry['reason'].capitalize()}.")
+    return _describe(entry, entry["path"], f"Ended (was {entry['severity']}): {entry['reason']}.")
+
+
+def _describe(entry: Mapping[str, Any], change: str, rating: str) -> _Item:
+    return _Item(
+        name=shorten_middle(entry.get("constructPath") or entry["logicalId"], _LINE_LENGTH),
+        resource=shorten_middle(f"{entry['type']} {entry.get('physicalId', '')}".strip(), _LINE_LENGTH),
+        change=shorten_middle(change, 2 * _LINE_LENGTH),
+        rating=shorten_middle(rating, _TEXT_LENGTH),
+        id=entry.get("id", ""),
+    )
+
+
+def _format_change(entry: Mapping[str, Any]) -> str:
+    """Format the path with `old -> new`, or with the first added and removed values."""
+    if not (path := shorten_middle(entry["path"], _PATH_LENGTH)):
+        return "Deleted from AWS"
+    old, new = (
+        (entry[side] if "shortened" in entry else format_json(entry[side])) if side in entry else ""
+        for side in ("expected", "live")
+    )
+    if old and new:
+        is_long = max(len(old), len(new)) > _VALUE_LENGTH
+        start = find_excerpt_start(old, new) if is_long else 0
+        return f"{path}: {_excerpt(old, start)} -> {_excerpt(new, start)}"
+    parts = []
+    for verb, whole in (("added", new), ("removed", old)):
+        if values := [whole] if whole else entry.get(verb):
+            more = len(values) - 1 + entry.get(f"{verb}More", 0)
+            # The path of a list element can end with its whole value.
+            value = "" if values[0].strip('"') in path else f" {_excerpt(values[0])}"
+            parts.append(f"{verb}{value}" + (f" and {more:,} more" if more else ""))
+    return f"{path}: {'; '.join(parts)}" if parts else path
+
+
+def _excerpt(text: str, start: int = 0) -> str:
+    end = start + _VALUE_LENGTH
+    return f"{'...' if start else ''}{text[start:end]}{'...' if text[end:] else ''}"

@@ -1,4 +1,4 @@
-"""Sends an EventBridge event for each new, changed or resolved finding.
+"""Sends an EventBridge event for each new, changed, accepted or resolved finding.
 
 Run this module to regenerate `finding.schema.json`, which describes the event's `detail`.
 """
@@ -31,6 +31,7 @@ SOURCE: Final = "driftwarden"
 DETAIL_TYPES: Final[Mapping[UpdateKind, str]] = {
     "new": "Finding New",
     "changed": "Finding Changed",
+    "accepted": "Finding Accepted",
     "resolved": "Finding Resolved",
 }
 _MAX_NAME_LENGTH: Final = 255
@@ -44,7 +45,7 @@ class FindingDetail(JsonModel):
     `key` is stable across events, reports and sinks, and so is the shorter `id`, which commands accept.
     The kinds `failed` and `incomplete` describe the scan instead of a resource. `state` is the lifecycle
     state. `difference` shows the truncated recorded and live values, or the added and removed elements of a
-    long list.
+    long list. The `reason` of an accepted or ignored finding says by whom, why and until when.
     """
 
     key: str
@@ -159,7 +160,7 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
         logical_id=shorten(finding.logical_id, _MAX_NAME_LENGTH),
         type=shorten(finding.resource_type, _MAX_NAME_LENGTH),
         physical_id=shorten(identifiers["physicalId"], _MAX_NAME_LENGTH) or None,
-        construct_path=shorten(identifiers["constructPath"], _MAX_NAME_LENGTH) or None,
+        construct_path=shorten(tracked.construct_path, _MAX_NAME_LENGTH) or None,
         console_url=identifiers["consoleUrl"]
         if 0 < len(identifiers["consoleUrl"]) <= _MAX_URL_LENGTH
         else None,

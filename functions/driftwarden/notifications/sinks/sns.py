@@ -6,9 +6,9 @@ Requests are retried, because a duplicate alert is better than a lost one.
 from __future__ import annotations
 
 import hashlib
-import logging
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
@@ -22,19 +22,17 @@ _ARN_FIELDS: Final = 6
 _MAX_OWNER_LENGTH: Final = 100
 _TOPIC_NOT_FOUND_CODES: Final = frozenset({"NotFound", "NotFoundException"})
 
-log = logging.getLogger(__name__)
-
 
 def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
     """Publish an alert if someone can receive it. SNS accepts and discards it otherwise.
 
     Raises:
-        NoSubscriber: The topic has no confirmed subscriber.
+        NoSubscriber: The topic has no confirmed subscriber, or they could not be listed.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
-    _require_subscriber(clients, topic_arn)
-    publish_notification(clients, topic_arn, alert)
+    with _require_subscriber(clients, topic_arn):
+        publish_notification(clients, topic_arn, alert)
 
 
 def publish_notification(clients: Clients, topic_arn: str, alert: Alert) -> None:
@@ -70,7 +68,7 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_to
         owner_topic_prefix: Name prefix of the per-owner topics; empty if there are none.
 
     Raises:
-        NoSubscriber: The selected topic has no confirmed subscriber.
+        NoSubscriber: The selected topic has no confirmed subscriber, or they could not be listed.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
@@ -109,12 +107,12 @@ def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
     """Publish one message body to all protocols.
 
     Raises:
-        NoSubscriber: The topic has no confirmed subscriber.
+        NoSubscriber: The topic has no confirmed subscriber, or they could not be listed.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
-    _require_subscriber(clients, topic_arn)
-    _publish(clients, topic_arn, Message=text)
+    with _require_subscriber(clients, topic_arn):
+        _publish(clients, topic_arn, Message=text)
 
 
 def iter_subscriptions(clients: Clients, topic_arn: str) -> Iterator[Mapping[str, str]]:
@@ -129,18 +127,24 @@ def is_confirmed(subscription: Mapping[str, str]) -> bool:
     return subscription["SubscriptionArn"].startswith("arn:")
 
 
-def _require_subscriber(clients: Clients, topic_arn: str) -> None:
+@contextmanager
+def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
+    """Publish in the block unless the topic has no subscriber. It counts as sent only if one was listed."""
     try:
-        if any(map(is_confirmed, iter_subscriptions(clients, topic_arn))):
-            return
+        has_subscriber = any(map(is_confirmed, iter_subscriptions(clients, topic_arn)))
     except AWS_ERRORS as error:
         # A failed check must not keep the alert from the subscribers that the topic may have.
-        log.warning("Could not list the subscribers of %s (%s).", topic_arn, format_aws_error(error))
-        return
-    raise NoSubscriber(
-        f"The topic {topic_arn} has no confirmed subscriber, so the alert stays due. "
-        "Subscribe to the topic, or open the confirmation link that SNS sent."
-    )
+        yield
+        raise NoSubscriber(
+            f"The alert was published, but stays due: could not list the subscribers of {topic_arn} "
+            f"({format_aws_error(error)}). Check that the role may call sns:ListSubscriptionsByTopic."
+        ) from error
+    if not has_subscriber:
+        raise NoSubscriber(
+            f"The topic {topic_arn} has no confirmed subscriber, so the alert stays due. "
+            "Subscribe to the topic, or open the confirmation link that SNS sent."
+        )
+    yield
 
 
 def _parse_region(topic_arn: str) -> str:

@@ -17,7 +17,7 @@ from driftwarden.core.redacted import PrintedPath
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 
-UpdateKind: TypeAlias = Literal["new", "changed", "resolved"]
+UpdateKind: TypeAlias = Literal["new", "changed", "accepted", "resolved"]
 Fingerprints: TypeAlias = Mapping[str, str]
 """Fingerprints of delivered updates, by finding key."""
 
@@ -26,7 +26,7 @@ _STATE_VALUES: Final = frozenset(state.value for state in FindingState)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FindingUpdate:
-    """A new, changed or resolved finding to send to a sink. `fingerprint` is stored after delivery."""
+    """A new, changed, accepted or resolved finding to send to a sink. `fingerprint` is stored after delivery."""
 
     change: UpdateKind
     finding: Finding
@@ -66,7 +66,9 @@ def iter_pending_updates(
         is_in_report = finding.is_open and finding.type
         current = reported.get(finding.key) if is_in_report else _build_unlisted_finding(finding, document)
         if current is not None:
-            change: UpdateKind = "resolved" if not finding.is_open else "changed" if _is_open(last) else "new"
+            change: UpdateKind = "changed" if _is_open(last) else "new"
+            if not finding.is_open:
+                change = "accepted" if finding.suppression else "resolved"
             yield FindingUpdate(change=change, finding=current, tracked=finding, fingerprint=fingerprint)
 
 

@@ -11,7 +11,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
+from driftwarden.notifications.alert.message import Alert, format_subject
 from driftwarden.remediation.approval.console_links import build_execution_url, build_state_machine_url
 from driftwarden.remediation.approval.documents import (
     SCHEMA_VERSION,
@@ -218,14 +218,8 @@ def _build_stack_notification(
     payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], level: str, summary: str
 ) -> Alert:
     location = f"{payload['account']} {payload['region']}".lstrip()
-    head, tail = f"{level.upper()} [revert] ", f" {location}: {summary}"
-    max_length = MAX_SUBJECT_LENGTH - len(head) - len(tail)
-    stack = (
-        payload["stack"]
-        if len(payload["stack"]) <= max_length
-        else f"{payload['stack'][: max(max_length - 3, 0)]}..."
-    )
-    return _build_notification(payload, render_text, f"{head}{stack}{tail}")
+    subject = format_subject(level, "revert", payload["stack"], summary, location)
+    return _build_notification(payload, render_text, subject)
 
 
 def _build_notification(
@@ -233,7 +227,7 @@ def _build_notification(
 ) -> Alert:
     names = ("account", "stack", "region", "kind", "planId")
     return GateNotification(
-        subject=subject[:MAX_SUBJECT_LENGTH].encode("ascii", "replace").decode(),
+        subject=subject,
         text=render_text(payload),
         json=dumps(payload).decode(),
         attributes={name: payload[name] for name in names if payload.get(name)},

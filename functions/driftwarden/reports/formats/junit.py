@@ -20,6 +20,7 @@ from driftwarden.reports.display import (
     format_gap,
     format_id,
     format_rule_ids,
+    format_suppressed,
     format_title,
     get_identifiers,
     list_quiet_gaps,
@@ -84,8 +85,9 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
         ET.SubElement(case, "skipped", message=escape_controls(resource.reason) or message)
     elif resource.cause or resource.gaps:
         ET.SubElement(case, "skipped", message="not fully compared")
-    if gaps := list_quiet_gaps(resource):
-        ET.SubElement(case, "system-out").text = "\n".join(format_gap(resource, gap) for gap in gaps)
+    notes = [format_gap(resource, gap) for gap in list_quiet_gaps(resource)]
+    if notes := [*map(format_suppressed, sort_findings(findings, suppressed=True)), *notes]:
+        ET.SubElement(case, "system-out").text = "\n".join(notes)
 
 
 def _format_lines(resource: ResourceResult, findings: Sequence[Finding]) -> Iterator[str]:

@@ -15,6 +15,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.reports.display import (
     format_difference,
     format_id,
+    format_suppressed,
     list_unsupported,
     list_warnings,
     sort_findings,
@@ -33,7 +34,7 @@ _BACKTICKS: Final = re.compile("`+")
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
-    """Render a table of findings, most severe first, followed by uncompared resources and warnings."""
+    """Render a table of findings, most severe first, followed by suppressed ones, gaps and warnings."""
     pairs = [(scan, finding) for scan in scans for finding in sort_findings(scan.findings)]
     pairs.sort(key=lambda pair: pair[1].severity.level.rank)
     notes = [note for scan in scans for note in _format_notes(scan)]
@@ -44,6 +45,13 @@ def render(scans: Sequence[ScanReport]) -> bytes:
             *_TABLE_HEADER,
             *truncate_lines([_format_row(*pair) for pair in pairs], MAX_TABLE_LENGTH),
         ]
+    if suppressed := [
+        f"- {_format_stack(scan)}: {format_code_span(shorten(format_suppressed(finding), 2 * _MAX_TEXT_LENGTH))}"
+        for scan in scans
+        for finding in sort_findings(scan.findings, suppressed=True)
+    ]:
+        lines[0] += f", {len(suppressed):,} suppressed"
+        lines += ["", "Suppressed findings:", "", *truncate_lines(suppressed, MAX_NOTES_LENGTH // 2)]
     if notes:
         lines += [
             "",

@@ -14,6 +14,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.display import (
     format_description,
     format_gap,
+    format_suppressed,
     list_quiet_gaps,
     list_unsupported,
     list_warnings,
@@ -43,7 +44,7 @@ _SCORES: Final[Mapping[SeverityLevel, str]] = {
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
-    """Render all stacks as one SARIF run. Uncompared resources become tool notifications."""
+    """Render all stacks as one SARIF run. Suppressed findings and gaps become tool notifications."""
     findings = sorted(
         ((scan, finding) for scan in scans for finding in sort_findings(scan.findings)),
         key=lambda pair: pair[1].severity.level.rank,
@@ -125,6 +126,11 @@ def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
 
 
 def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
+    # As results, GitHub would show these as open alerts: it ignores `suppressions`.
+    for finding in sort_findings(scan.findings, suppressed=True):
+        yield _build_notification(f"{scan.stack} ({scan.region}): {format_suppressed(finding)}") | {
+            "level": "note"
+        }
     for resource in scan.resources:
         for gap in list_quiet_gaps(resource) if resource.gaps else ():
             text = f"{scan.stack} ({scan.region}): not compared: {format_gap(resource, gap)}"

@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import cached_property
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.formatting.timestamps import has_elapsed
@@ -18,7 +19,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.document import Notice
 from driftwarden.reports.history.model import AlertedStatus, FindingHistory, FindingState, TrackedFinding
 
-AlertTrigger: TypeAlias = Literal["new", "changed", "resolved", "persisting"]
+AlertTrigger: TypeAlias = Literal["new", "changed", "accepted", "resolved", "persisting"]
 ReminderIntervals: TypeAlias = Mapping[SeverityLevel, timedelta]
 """Time between reminders for an unchanged finding. Zero alerts on every scan, also during a deployment."""
 
@@ -30,18 +31,21 @@ REMINDER_INTERVALS: Final[ReminderIntervals] = {
 }
 MAX_DEFERRAL: Final = timedelta(hours=1)
 """Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
+_SUPPRESSED_STATES: Final = (FindingState.ACCEPTED, FindingState.IGNORED)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class AlertableChanges:
     """Findings grouped by the reason to alert on them, most severe first.
 
     Attributes:
         raised: Findings whose severity increased.
         closed: Closed findings that subscribers may believe to be open.
-        unchanged: Open findings that an alert would list, but that do not trigger one.
+        reminders: Open findings with a reminder due, and those of at most that severity, which share it.
+        unchanged: The other open findings. An alert only counts them, so their reminders stay on time.
         deferred: Findings deferred until a deployment of this or another stack ends.
         unscanned: Findings outside the scan's scope that are open, or whose end was not alerted yet.
+        suppressed: All findings that are accepted or ignored now.
     """
 
     new: tuple[TrackedFinding, ...] = ()
@@ -53,6 +57,7 @@ class AlertableChanges:
     deferred: tuple[TrackedFinding, ...] = ()
     unscanned: tuple[TrackedFinding, ...] = ()
     notices: tuple[Notice, ...] = ()
+    suppressed: tuple[TrackedFinding, ...] = ()
 
     @property
     def is_alert_due(self) -> bool:
@@ -67,7 +72,26 @@ class AlertableChanges:
     @property
     def listed(self) -> tuple[TrackedFinding, ...]:
         """The open findings that count as alerted once the alert is published."""
-        return (*self.unnotified, *self.reminders, *self.unchanged)
+        return (*self.unnotified, *self.reminders)
+
+    @cached_property
+    def accepted(self) -> tuple[TrackedFinding, ...]:
+        """The findings to announce as accepted or ignored, whether or not they were alerted as open."""
+        noticed = {notice.fingerprint for notice in self.notices}
+        findings = {f.key: f for f in self.closed if f.state in _SUPPRESSED_STATES}
+        findings |= {f.key: f for f in self.suppressed if f.fingerprint in noticed}
+        return tuple(sorted(findings.values(), key=lambda finding: finding.level.rank))
+
+    @property
+    def ended(self) -> tuple[TrackedFinding, ...]:
+        """The closed findings that are not in `accepted`."""
+        return tuple(finding for finding in self.closed if finding.state not in _SUPPRESSED_STATES)
+
+    @property
+    def other_notices(self) -> tuple[Notice, ...]:
+        """The notices that are not about a finding in `accepted`."""
+        fingerprints = {finding.fingerprint for finding in self.accepted}
+        return tuple(notice for notice in self.notices if notice.fingerprint not in fingerprints)
 
     @property
     def flapping(self) -> tuple[TrackedFinding, ...]:
@@ -77,10 +101,12 @@ class AlertableChanges:
     @property
     def change(self) -> AlertTrigger:
         """The value of the `change` message attribute, for SNS filter policies."""
-        if self.new or self.notices:
+        if self.new or (self.notices and not self.accepted):
             return "new"
         if self.changed or self.raised:
             return "changed"
+        if self.accepted:
+            return "accepted"
         return "resolved" if self.closed else "persisting"
 
 
@@ -112,20 +138,27 @@ def find_alertable_changes(
         elif history.destroyed_at and finding.is_open:
             group = "unchanged"
         elif _is_suppressed(finding) and not is_reminder_due:
-            group = "unchanged" if finding.is_open else "suppressed"
+            group = "unchanged" if finding.is_open else "flapped"
         elif interval and (
             _is_held(finding, now)
             or (defer and group != "unchanged" and finding.level is not SeverityLevel.CRITICAL)
         ):
             group = "deferred"
         groups[group].append(finding)
-    suppressed = groups.pop("suppressed", [])
+    flapped = groups.pop("flapped", [])
     has_drift = any(f.is_drift and f.type and is_in_scope(f) for f in history.open_findings)
     if not has_drift and (history.pending_notices or groups.keys() - {"unchanged", "deferred", "unscanned"}):
         # Subscribers take an alert without drift to mean that every finding is closed.
-        groups["closed"] += suppressed
+        groups["closed"] += flapped
+    if due := groups.get("reminders"):
+        unchanged = groups.pop("unchanged", [])
+        for finding in unchanged:
+            groups["reminders" if due[0].level.is_at_least(finding.level) else "unchanged"].append(finding)
+        due.sort(key=lambda finding: finding.level.rank)
     return AlertableChanges(
-        **{name: tuple(findings) for name, findings in groups.items()}, notices=tuple(history.pending_notices)
+        **{name: tuple(findings) for name, findings in groups.items()},
+        notices=tuple(history.pending_notices),
+        suppressed=tuple(history.suppressed),
     )
 
 

@@ -159,6 +159,11 @@ class TrackedFinding:
         return self.state in OPEN_STATES
 
     @property
+    def fingerprint(self) -> str:
+        """Identifies the finding with its live value, as in `Notice.fingerprint`."""
+        return f"{self.key} {self.digest}"
+
+    @property
     def is_flapping(self) -> bool:
         """Whether it changes often enough for suppression, which never applies to critical findings."""
         return len(self.transitions) >= FLAPPING_THRESHOLD and self.level is not SeverityLevel.CRITICAL

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from urllib.parse import quote
 
 from driftwarden.aws.console import build_console_url
@@ -26,6 +26,11 @@ class ReportLocation:
     def page_uri(self) -> str:
         """The S3 URI of the HTML report."""
         return f"s3://{self.bucket}/{build_html_key(self.key)}"
+
+    @property
+    def page_console_url(self) -> str:
+        """The HTML report's URL in the S3 console."""
+        return replace(self, key=build_html_key(self.key)).console_url
 
     @property
     def console_url(self) -> str:

@@ -1,0 +1,174 @@
+"""What an alert is about, which decides its kind, severity, subject and commands.
+
+A finding that is open and unchanged is only counted, so that no other update pages anyone for it again.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Literal, TypeAlias
+
+from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
+from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, is_incomplete
+from driftwarden.core.findings import Finding, ResourceResult
+from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.display import format_levels, sort_findings
+from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.reports.history.alert_policy import AlertableChanges
+from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
+from driftwarden.reports.next_steps import NextStep, StackCommands
+
+AlertKind: TypeAlias = Literal[
+    "drift", "incomplete", "failed", "destroyed", "accepted", "notice", "ended", "resolved"
+]
+
+
+@dataclass(frozen=True)
+class AlertSummary:
+    """A scan's redacted report, and the changes that make its alert due."""
+
+    document: ScanReport
+    changes: AlertableChanges
+
+    @cached_property
+    def updates(self) -> dict[str, str]:
+        """Why the alert lists each open finding, by key: `new`, `changed`, `raised` or `reminder`."""
+        changes = self.changes
+        names = ("new", "changed", "raised", "reminder")
+        groups = (changes.new, changes.changed, changes.raised, changes.reminders)
+        return {finding.key: name for name, group in zip(names, groups, strict=True) for finding in group}
+
+    @cached_property
+    def drift(self) -> list[Finding]:
+        """The report's findings that the alert is about, most severe first."""
+        return [f for f in sort_findings(self.document.findings) if self.document.get_key(f) in self.updates]
+
+    @cached_property
+    def unverified(self) -> list[TrackedFinding]:
+        """The open findings in the scan's scope that it could not check, most severe first."""
+        findings = (*self.changes.listed, *self.changes.unchanged, *self.changes.deferred)
+        return sorted((f for f in findings if f.state is FindingState.UNKNOWN), key=lambda f: f.level.rank)
+
+    @cached_property
+    def uncompared(self) -> list[ResourceResult]:
+        """The resources with a gap that the user can clear, if the alert is about those gaps."""
+        is_due = any(finding.logical_id == COVERAGE_GAP_ID for finding in self.changes.listed)
+        return list(filter(is_incomplete, self.document.uncompared)) if is_due else []
+
+    @property
+    def exit_status(self) -> int:
+        """The scan's exit status, combined with that of the open findings that it did not check."""
+        statuses = {DRIFTED if f.type else INCOMPLETE for f in self.changes.unscanned if f.is_open}
+        statuses |= {self.document.exit_status, INCOMPLETE if self.unverified else CLEAN}
+        return min(statuses - {CLEAN}, default=CLEAN)
+
+    @property
+    def kind(self) -> AlertKind:
+        """The `kind` message attribute. Only `resolved` says that the stack has no open finding."""
+        changes = self.changes
+        if self.document.error:
+            return "destroyed" if self.document.destroyed else "failed"
+        if changes.listed:
+            return "drift" if self.drift else "incomplete"
+        if changes.accepted or changes.notices:
+            return "accepted" if changes.accepted else "notice"
+        return "resolved" if self.exit_status == CLEAN else "ended"
+
+    @property
+    def level(self) -> SeverityLevel | None:
+        """The `severity` message attribute. A destroyed stack's resources may still have their findings."""
+        changes = self.changes
+        findings = (
+            *changes.listed,
+            *changes.accepted,
+            *(self.unverified if self.kind == "destroyed" else ()),
+        )
+        levels = {*(f.level for f in findings if f.type), *(notice.severity for notice in changes.notices)}
+        return next((level for level in SeverityLevel if level in levels), None)
+
+    @cached_property
+    def items(self) -> list[tuple[str, TrackedFinding | ResourceResult | Notice]]:
+        """Everything that the alert is about, each with the word for it in a subject."""
+        changes, words = self.changes, {"new": "drifted", "raised": "more severe", "reminder": "still open"}
+        return [
+            *((words.get(self.updates[f.key], "changed again"), f) for f in changes.listed if f.type),
+            *((finding.state.value, finding) for finding in changes.accepted),
+            *(("to review", notice) for notice in changes.other_notices),
+            *(("not compared", resource) for resource in self.uncompared),
+            *((finding.state.value, finding) for finding in changes.ended),
+        ]
+
+    def format_headline(self) -> str:
+        """Format the end of the subject, such as `Orders drifted` or `2 drifted, 1 resolved`."""
+        if error := self.document.error:
+            return "no longer exists" if self.document.destroyed else error.error_class
+        word, item = self.items[0] if len(self.items) == 1 else ("", None)
+        if isinstance(item, TrackedFinding) and not item.type:
+            return item.end_reason
+        if item and not isinstance(item, Notice):
+            name = item.construct_path.partition("/")[2].removesuffix("/Resource") or item.logical_id
+            return f"{shorten_middle(name, 30)} {word}"
+        counts = Counter(word for word, _ in self.items)
+        return ", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked"
+
+    def list_notes(self) -> list[str]:
+        """List up to two lines: what else the stack has, and the conditions of the scan."""
+        document, changes = self.document, self.changes
+        others = (*changes.unchanged, *changes.deferred, *changes.unscanned)
+        counts = {
+            "Also open": format_levels(f.level for f in others if f.is_open and f.type),
+            "Suppressed": format_levels(finding.level for finding in changes.suppressed),
+            "Not compared": "" if self.uncompared else f"{len(document.uncompared) or ''}",
+        }
+        conditions = {
+            "The stack was destroyed. Retained resources may still have drift.": document.destroyed,
+            "A deployment was running.": document.during_deployment,
+            "Flapping: more changes at this severity wait for the next reminder.": changes.flapping,
+        }
+        # The warnings name the buckets whose rules and acceptances applied.
+        warnings = document.warnings[-2:] if self.kind in ("accepted", "notice") else []
+        notes = (
+            " ".join(f"{label}: {text}." for label, text in counts.items() if text),
+            " ".join(text for text, applies in conditions.items() if applies),
+            *(f"Note: {shorten_middle(text, 200)}" for text in warnings),
+        )
+        return list(filter(None, notes))
+
+    def list_steps(self) -> list[str]:
+        """List the commands, each with a short label, and then the credentials that they need."""
+        steps = list(self._iter_steps(StackCommands.from_scan_report(self.document)))
+        document, scanner = self.document, self.document.scanner
+        is_remote = scanner and (scanner.account, scanner.region) != (document.account, document.region)
+        if scanner and is_remote and any(step.command for step in steps):
+            text = f"Run these in account {scanner.account} with AWS_REGION={scanner.region}"
+            if scanner.account != document.account and (self.drift or self.uncompared):
+                advice = SOURCE_ADVICE[document.source].other_account.format(account=document.account)
+                text += f". For `drift` and `explain`, {advice}"
+            steps.append(NextStep(text))
+        return list(map(str, steps))
+
+    def _iter_steps(self, commands: StackCommands) -> Iterable[NextStep]:
+        if self.document.error:
+            return self._iter_failure_steps()
+        if self.drift:
+            first = self.drift[0]
+            heading = [NextStep(f"These commands are for {first.id}")] if len(self.items) > 1 else []
+            return (*heading, *commands.iter_alert_steps(first))
+        if self.uncompared:
+            return [NextStep("Details, and how to acknowledge a gap", commands.format_drift())]
+        if self.kind == "resolved" and not self.changes.suppressed:
+            return [NextStep("No action is needed")]
+        return [NextStep("Status", format_cli_command(commands.deployment, "status", self.document.stack))]
+
+    def _iter_failure_steps(self) -> Iterator[NextStep]:
+        document, scanner = self.document, self.document.scanner
+        if document.is_state_missing:
+            yield NextStep("If the stack is gone for good, remove it from the configuration")
+        if not document.destroyed:
+            yield NextStep(f"The scanner's log has the details under {document.scan_id}")
+        if scanner and scanner.target and not document.destroyed:
+            yield NextStep("Scan again", format_cli_command(scanner.deployment, "scan", scanner.target))
