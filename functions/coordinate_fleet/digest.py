@@ -5,18 +5,26 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import PublishError, RoleNotAssumed
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.formatting.truncate import shorten, shorten_middle
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report import FleetReport, StackRow
-from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, fit_to_sns_limit
+from driftwarden.notifications.alert.message import (
+    Alert,
+    AlertContext,
+    build_alert,
+    fit_to_sns_limit,
+    format_subject,
+)
 from driftwarden.notifications.sinks.sns import publish_to_owner
 from driftwarden.reports.history.alert_policy import (
     AlertableChanges,
@@ -25,16 +33,20 @@ from driftwarden.reports.history.alert_policy import (
     mark_sending,
     mark_sent,
 )
+from driftwarden.reports.history.model import TrackedFinding
 from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
-from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.reports.storage.keys import build_fleet_key, build_report_key
+from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.version import __version__
 from runtime.function import logger, redactor, report_missing_subscriber
 
 _LIST_LIMITS: Final = (100, 20, 5)
 """Numbers of stacks to list, tried in order until the alert fits in an SNS message."""
 _MAX_NAME_LENGTH: Final = 255
 _MAX_WORKERS: Final = 16
-_MAX_NOTICES: Final = 5
+_MAX_DETAILS: Final = 2
+_MAX_STACKS_IN_TEXT: Final = 10
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,8 +57,12 @@ class _DigestEntry:
 
     @property
     def level(self) -> SeverityLevel | None:
-        """The highest severity of the open findings and notices."""
-        levels = {self.row.level, *(notice.severity for notice in self.pending.notices)}
+        """The highest severity of what the entry is about. A failed or incomplete scan counts as high."""
+        pending = self.pending
+        levels = {
+            *(f.level for f in (*pending.listed, *pending.accepted)),
+            *(n.severity for n in pending.notices),
+        }
         return next((level for level in SeverityLevel if level in levels), None)
 
     @property
@@ -57,9 +73,10 @@ class _DigestEntry:
             "new": pending.new,
             "changed": (*pending.changed, *pending.raised),
             "reminders": pending.reminders,
-            "closed": pending.closed,
+            "accepted": pending.accepted,
+            "closed": pending.ended,
             "flapping": pending.flapping,
-            "notices": pending.notices,
+            "notices": pending.other_notices,
         }
         return {
             "stack": _sanitize(row.stack),
@@ -69,9 +86,20 @@ class _DigestEntry:
             "severity": self.level.value if self.level else "good",
             "levels": {level.value: number for level, number in row.levels.items()},
             "updates": {name: len(findings) for name, findings in counts.items() if findings},
-            "endReasons": Counter(_sanitize(finding.end_reason) for finding in pending.closed),
-            "notices": [_sanitize(notice.message) for notice in pending.notices[:_MAX_NOTICES]],
+            "suppressed": Counter(finding.level.value for finding in pending.suppressed),
+            "findings": [self._describe(f) for f in (*pending.listed, *pending.accepted)[:_MAX_DETAILS]],
+            "endReasons": Counter(_sanitize(finding.end_reason) for finding in pending.ended),
+            "notices": [_sanitize(notice.message) for notice in pending.other_notices[:_MAX_DETAILS]],
         }
+
+    def _describe(self, finding: TrackedFinding) -> str:
+        """Format a finding on one line. The history has no values, so it names the path."""
+        if not finding.type:
+            return _sanitize(self.row.problem) or "Not everything was compared."
+        name = _sanitize(f"{finding.construct_path or finding.logical_id} {finding.path or 'deleted'}")
+        note = finding.end_reason or (f"by {finding.who.person} at {finding.who.time}" if finding.who else "")
+        text = f"{finding.level.upper()} {name} ({self.stored.history.get_id(finding)})"
+        return f"{text}, {shorten_middle(note, 2 * _MAX_NAME_LENGTH)}" if note else text
 
 
 def publish_digests(
@@ -97,8 +125,12 @@ def publish_digests(
             if entry.pending.is_alert_due:
                 owners.setdefault(entry.row.owner, []).append(entry)
         for owner, stacks in owners.items():
-            digest = partial(_build_digest, str(event.fleet["name"]), owner, stacks, bucket.name)
+            digest = partial(
+                _build_digest, str(event.fleet["name"]), owner, stacks, bucket, environment.deployment
+            )
             alert = fit_to_sns_limit(digest, _LIST_LIMITS)
+            if len(stacks) == 1:
+                alert = _use_stack_text(alert, stacks[0], bucket)
             try:
                 with report_missing_subscriber(environment.deployment):
                     publish_to_owner(
@@ -148,10 +180,12 @@ def _record_sent(bucket: ReportBucket, run: str, entry: _DigestEntry) -> None:
     )
 
 
-def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket: str, limit: int) -> Alert:
+def _build_digest(
+    fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket: ReportBucket, deployment: str, limit: int
+) -> Alert:
     """Build one owner's alert. `stacks` must be sorted with the most severe first."""
     payloads = [entry.payload for entry in stacks[:limit]]
-    page = f"s3://{bucket}/{build_fleet_key(fleet, 'latest.html')}"
+    page = bucket.get_location(build_fleet_key(fleet, "latest.html"))
     owner = _sanitize(owner)
     worst = payloads[0]["severity"]
     body = {
@@ -162,35 +196,48 @@ def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket
         "severity": worst,
         "stacks": payloads,
         "stackCount": len(stacks),
-        "page": page,
+        "page": page.uri,
     }
-    more = [f"  and {len(stacks) - limit:,} more"] if len(stacks) > limit else []
+    shown = payloads[:_MAX_STACKS_IN_TEXT]
     lines = [
-        f"{len(stacks):,} stacks ({owner or 'no owner'}) have updates:",
-        *map(_format_entry, payloads),
-        *more,
+        *map(_format_entry, shown),
+        *([f"... and {len(stacks) - len(shown):,} more stacks."] if stacks[len(shown) :] else []),
+        "",
+        f"Open findings: {format_cli_command(deployment, 'status')}",
+        "To revert or accept one, pass its id to `driftwarden explain`.",
+        f"Report: {page.console_url}",
     ]
     attributes = {"kind": "digest", "fleet": fleet, "severity": worst}
-    subject = f"{worst.upper()} [digest] {fleet}: {len(stacks):,} stacks with updates"
     return Alert(
-        subject=subject[:MAX_SUBJECT_LENGTH],
-        text="\n".join([*lines, "", f"Full fleet report: aws s3 cp {page} fleet.html"]),
+        subject=format_subject(worst, "digest", fleet, f"{len(stacks):,} stacks with updates"),
+        text="\n".join(lines),
         json=dumps(body).decode(),
         attributes=attributes | ({"owner": owner} if owner else {}),
     )
 
 
+def _use_stack_text(digest: Alert, entry: _DigestEntry, bucket: ReportBucket) -> Alert:
+    """Give a digest of one stack the subject and text of that stack's own alert, if its report is current."""
+    with suppress(PublishError):
+        report = load_latest_report(bucket, entry.row.stack_id)
+        if report and (report.scan_id, report.tool.version) == (entry.stored.history.scan_id, __version__):
+            location = bucket.get_location(
+                build_report_key(report.stack_id, report.finished_at, report.scan_id)
+            )
+            alert = build_alert(report, AlertContext(changes=entry.pending, location=location))
+            return replace(digest, subject=alert.subject, text=alert.text)
+    return digest
+
+
 def _format_entry(payload: dict[str, Any]) -> str:
-    labels = {
-        "reminders": "still open",
-        "closed": "resolved",
-        "flapping": "flapping (changes are suppressed)",
-    }
-    counts = ", ".join(f"{number:,} {labels.get(name, name)}" for name, number in payload["updates"].items())
-    location = f"{payload['stack']} in {payload['region']} (account {payload['account']})"
+    labels = {"reminders": "still open", "closed": "ended", "notices": "to review"}
+    counts = [f"{number:,} {labels.get(name, name)}" for name, number in payload["updates"].items()]
+    if suppressed := payload["suppressed"].total():
+        counts.append(f"{suppressed:,} suppressed in all")
+    location = f"{payload['stack']}, {payload['region']}, account {payload['account']}"
     reasons = (f"{number:,} ended: {reason}" for reason, number in payload["endReasons"].items())
-    return "\n      ".join(
-        (f"  - {payload['severity']}: {location}: {counts}", *reasons, *payload["notices"])
+    return "\n  ".join(
+        (f"{location}: {', '.join(counts)}", *payload["findings"], *payload["notices"], *reasons)
     )
 
 

@@ -93,7 +93,12 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     digests = digest_masked_values(content, environment.clients, environment.key_arn)
     return {
         **response,
-        "review": build_review(plan, environment.build_approval_links(plan), digests),
+        "review": build_review(
+            plan,
+            environment.build_approval_links(plan),
+            digests,
+            environment.audit_store.get_editors(plan.plan),
+        ),
         **find_next_run(environment.clients, plan.plan_id, environment.run_arn, environment.audit_store),
     }
 

@@ -86,7 +86,8 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
         timeout_seconds=environment.approval_seconds,
     )
     links = environment.build_approval_links(plan)
-    review = build_review(plan, links, run.masked_values)
+    # A scan may have updated the editors since the planner read them.
+    review = build_review(plan, links, run.masked_values, run.review.get("editedBy"))
     # No decision is possible before the token is stored, so a false summary cannot be approved.
     if run.review != review:
         raise UnverifiedInvocationError(

@@ -348,7 +348,7 @@ class ApprovalWorkflow(Construct):
         )
         arns = self._arns
         for function, kinds in (
-            (self.planner, ("plans", "snapshots", "verifications", "decisions")),
+            (self.planner, ("plans", "snapshots", "verifications", "decisions", "findings")),
             (
                 self.requester,
                 ("approvals", "outcomes", "plans", "decisions", "results", "verifications", "findings"),

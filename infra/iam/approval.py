@@ -77,7 +77,7 @@ def build_stack_read_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.
 def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the planner to store plans and verifications and to find open executions."""
     yield _allow(["s3:PutObject"], arns.get_document_arns("plans", "verifications"))
-    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "snapshots"))
+    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "snapshots", "findings"))
     yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
     yield allow_key_use(arns.key, "s3", "sns")
     yield _allow_data_keys(arns, "kms:GenerateDataKey", "plans")

@@ -26,7 +26,7 @@ _STATE_VALUES: Final = frozenset(state.value for state in FindingState)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FindingUpdate:
-    """A new, changed, accepted or resolved finding to send to a sink. `fingerprint` is stored after delivery."""
+    """A finding's change, to send to a sink. `fingerprint` is stored after delivery."""
 
     change: UpdateKind
     finding: Finding

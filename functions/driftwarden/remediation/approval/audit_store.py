@@ -114,7 +114,7 @@ class AuditStore:
         return plan_id
 
     def get_editors(self, plan: PlanContent) -> dict[str, str]:
-        """Return who made each open edit, by finding id. Scanners write this, so it is only for display."""
+        """Return who made each open edit and when, by finding id. Scanners write this, so only display it."""
         try:
             history = load_history(self._bucket, plan.stack_id).history
         except PublishError:
@@ -122,8 +122,9 @@ class AuditStore:
             return {}
         return {
             plan.get_finding_id(f.logical_id, f.path): f.who.description
-            for f in history.open_findings
             if f.who
+            else f"someone unknown, before {f.since}"
+            for f in history.open_findings
         }
 
     def put_decision(self, decision: Decision) -> Decision:

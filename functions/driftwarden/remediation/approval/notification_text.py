@@ -156,13 +156,11 @@ def _get_stack(fields: dict[str, Any]) -> StackId:
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
     actor, approvals = payload["requestedBy"], payload["decide"]["approvals"]
-    yield (
-        f"A revert was requested for stack {payload['stack']} in {payload['region']} (account "
-        f"{payload['account'] or 'unknown'}, source {payload['source']}): {format_scope(payload['scope'])}."
-    )
+    yield f"Revert {format_scope(payload['scope'])} in stack {payload['stack']} ({payload['source']})"
+    yield f"Account {payload['account'] or 'unknown'}, {payload['region']}"
     yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated; see CloudTrail'}"
     yield f"Reason: {payload['reason'] or '(none given)'}"
-    yield f"Decide by {payload['expiresAt']}. Nothing changes without {format_count(approvals, 'approval')}."
+    yield f"Needs {format_count(approvals, 'approval')} by {payload['expiresAt']}."
 
 
 def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
@@ -171,11 +169,12 @@ def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
         first, *elements = format_change_summary(item)
         lines = [first + (f" ({item['how']})" if "how" in item else ""), *elements]
         yield from [" ".join([lines[0], *map(str.strip, elements)])] if compact else lines
-        rating = f" [{item['severity'].upper()}]" if "severity" in item else ""
-        drift = f", reported as: {item['drift']}" if "drift" in item else ""
-        yield f"      Ends finding {item['id']}{rating}{drift}"
+        rating = f"{item['severity'].upper()} " if "severity" in item else ""
+        yield f"      Ends {rating}finding {item['id']}" + (
+            f". Until then: {item['drift']}" if "drift" in item else ""
+        )
         if "editedBy" in item:
-            yield f"      Edited by {item['editedBy']}, according to the scanner"
+            yield f"      According to the scanner, edited by {item['editedBy']}"
         if notes := [item[name] for name in ("details", "dependents") if name in item]:
             yield f"      {'; '.join(notes)}"
     if "changesMore" in entry:
@@ -187,9 +186,9 @@ def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
 
 def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
     decide = payload["decide"]
-    yield from ("", f"To decide, start {decide['console']} with your own reason in one of these inputs.")
+    yield from ("", f"Approve: {payload['commands']['approve']}")
+    yield f"Or paste one of these, with your reason, at {decide['console']}"
     yield from (f"  {name}: {json.dumps(decide[name])}" for name in ("approve", "reject"))
-    yield f"Or review and approve it in a terminal: {payload['commands']['approve']}"
     yield f"Full plan: {payload['plan']['console']}"
 
 
@@ -251,26 +250,13 @@ def _render_results(payload: dict[str, Any]) -> Iterator[str]:
 
 
 def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
+    yield ""
     if payload["kind"] in ("partiallyReverted", "failed"):
-        yield from (
-            "",
-            "NEXT STEP",
-            "  - Fix the problems above, then request a new revert to create a new plan.",
-        )
-    if payload["kind"] in ("reverted", "appliedNotConfirmed") and payload["stillDrifted"]:
-        yield from ("", "NEXT STEP", "  - To undo a remaining finding, request a revert of its id.")
-    if payload["kind"] == "expired" or (payload["kind"] == "stopped" and payload["again"]):
-        yield from ("", "NEXT STEP", "  - Request the revert again if it is still needed.")
-    if payload["again"]:
-        yield f"    Open {payload['again']['console']}"
-        yield f"    and start it with: {json.dumps(payload['again']['input'])}"
-    yield from (
-        "",
-        "AUDIT RECORD",
-        f"  {payload['outcome']['uri']}",
-        f"  {payload['outcome']['console']}",
-        f"  {payload['watch']}",
-    )
+        yield "Fix the problems above, then request a new revert."
+    if again := payload["again"]:
+        yield f"To request it again, open {again['console']}"
+        yield f"and start it with: {json.dumps(again['input'])}"
+    yield f"Audit record: {payload['outcome']['console']}"
 
 
 def _render_omitted_by_kind(payload: dict[str, Any], name: str) -> Iterator[str]:

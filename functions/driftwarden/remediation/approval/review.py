@@ -6,26 +6,39 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.remediation.approval.console_links import build_state_machine_url
 from driftwarden.remediation.approval.documents import PlanDocument
 from driftwarden.remediation.approval.masked_values import MaskedValueDigests
 from driftwarden.remediation.approval.notification import NotificationLinks
-from driftwarden.remediation.approval.notification_fields import build_decision_inputs, build_plan_entries
+from driftwarden.remediation.approval.notification_fields import (
+    MAX_NAME_LENGTH,
+    build_decision_inputs,
+    build_plan_entries,
+)
 from driftwarden.remediation.approval.scope import describe_scope
 
 MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
+_MAX_EDITORS: Final = 20
 
 
 def build_review(
-    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueDigests
+    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueDigests, editors: Any
 ) -> dict[str, Any]:
     """Summarize a redacted plan within the Step Functions payload limit.
 
+    Args:
+        plan: The stored plan.
+        links: Locations of the plan and the state machines.
+        masked_values: Digests of the plan's masked values.
+        editors: Who made each edit, by finding id. It can come from an unverified review, so only short
+            texts about the plan's findings are kept.
+
     Returns:
         The request's `scope`; the `warnings`, `resources`, `removals` and `refused` entries that fit;
-        `omitted`, the number left out of each list; the inputs for the `decide` state machine; and
-        `maskedValues`, if there are any, for the executor.
+        `omitted`, the number left out of each list; `editedBy`; the inputs for the `decide` state machine;
+        and `maskedValues`, if there are any, for the executor.
     """
     lists, omitted = _truncate_lists(build_plan_entries(plan.plan, {}))
     instructions = (
@@ -35,9 +48,16 @@ def build_review(
         instructions += " This summary is incomplete: read fullPlan first."
     if "warnings" in omitted:
         instructions += " To approve it, use the complete plan id."
+    ids = [plan.plan.get_finding_id(name, item.path) for name, item in plan.plan.list_items()][:_MAX_EDITORS]
+    known = {
+        name: escape_controls(str(editors[name]))[:MAX_NAME_LENGTH]
+        for name in ids
+        if isinstance(editors, dict) and name in editors
+    }
     return {
         "scope": describe_scope(plan.plan),
         **lists,
+        **({"editedBy": known} if known else {}),
         "omitted": omitted,
         "instructions": instructions,
         "requiredApprovals": links.approvals,

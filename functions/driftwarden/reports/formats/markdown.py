@@ -46,9 +46,9 @@ def render(scans: Sequence[ScanReport]) -> bytes:
             *truncate_lines([_format_row(*pair) for pair in pairs], MAX_TABLE_LENGTH),
         ]
     if suppressed := [
-        f"- {_format_stack(scan)}: {format_code_span(shorten(format_suppressed(finding), 2 * _MAX_TEXT_LENGTH))}"
+        f"- {_format_stack(scan)}: {format_code_span(shorten(text, 2 * _MAX_TEXT_LENGTH))}"
         for scan in scans
-        for finding in sort_findings(scan.findings, suppressed=True)
+        for text in map(format_suppressed, sort_findings(scan.findings, suppressed=True))
     ]:
         lines[0] += f", {len(suppressed):,} suppressed"
         lines += ["", "Suppressed findings:", "", *truncate_lines(suppressed, MAX_NOTES_LENGTH // 2)]
