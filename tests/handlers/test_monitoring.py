@@ -55,15 +55,17 @@ def test_an_owner_topic_needs_its_own_subscriber(
     assert "alerts-shop has no confirmed" in harness.invoke(event | {"owner": "shop"})["problems"][0]
 
 
-def test_the_alert_is_published_if_the_subscribers_cannot_be_listed(
+def test_the_alert_is_published_but_stays_due_if_the_subscribers_cannot_be_listed(
     harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(DRIFTED)
     denial = boto3.client("sns").exceptions.AuthorizationErrorException({}, "ListSubscriptionsByTopic")
-    monkeypatch.setattr(sns, "iter_subscriptions", Mock(side_effect=denial))
-    assert harness.invoke(event)["alerted"]
-    assert len(harness.alerts()) == 1
-    assert "Could not list the subscribers" in harness.log()
+    with monkeypatch.context() as patch:
+        patch.setattr(sns, "iter_subscriptions", Mock(side_effect=denial))
+        response = harness.invoke(event)
+    assert (response["alerted"], len(harness.alerts()), harness.count_metric(METRIC)) == (False, 1, 1)
+    assert "could not list the subscribers" in response["problems"][0]
+    assert [harness.invoke(event)["alerted"] for _ in range(2)] == [True, False]
 
 
 @pytest.mark.parametrize("has_channel", [True, False])

@@ -9,8 +9,6 @@ import boto3
 import pytest
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.notifications.alert.content import AlertContext
-from driftwarden.notifications.alert.message import build_alert
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import StackCommands
@@ -26,6 +24,7 @@ from tests.handlers.shop_stack import (
     run,
     shop,
 )
+from tests.support.alerts import build_first_alert
 from tests.support.cli import invoke_cli_without_capsys as invoke
 from tests.support.commands import extract_commands, find_command
 
@@ -33,13 +32,15 @@ __all__ = ["queue", "shop"]
 
 
 def scan_for_email(stack: ShopStack, **event: Any) -> str:
-    alert = build_alert(ScanReport.model_validate(stack.scan(**event)), AlertContext())
-    assert alert
-    return alert.text
+    return build_first_alert(ScanReport.model_validate(stack.scan(**event))).text
 
 
-@pytest.mark.parametrize("action", ["--accept", "--revert"])
-def test_command_of_each_finding_ends_only_that_finding(action: str, harness: Any, queue: ShopStack) -> None:
+@pytest.mark.parametrize(
+    ("action", "is_alert"), [("--accept", True), ("--revert", True), ("--revert", False)]
+)
+def test_command_of_each_finding_ends_only_that_finding(
+    action: str, is_alert: bool, harness: Any, queue: ShopStack
+) -> None:
     edit(queue, DelaySeconds=9)
     deploy(queue)
     statement = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}
@@ -50,7 +51,8 @@ def test_command_of_each_finding_ends_only_that_finding(action: str, harness: An
     assert len(remaining) == 4
     # moto drops the policy when it sets another attribute, so the order matters.
     for finding in sort_findings(report.findings):
-        steps = StackCommands.from_scan_report(report).iter_remediation_steps([finding])
+        commands = StackCommands.from_scan_report(report)
+        steps = commands.iter_alert_steps(finding) if is_alert else commands.iter_remediation_steps([finding])
         result = invoke(*find_command("\n".join(map(str, steps)), action), "--yes")
         remaining.remove(f"Orders.{format_path(finding.path)}")
         assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.output
@@ -69,7 +71,7 @@ def test_replaced_code_can_be_explained_and_accepted_but_not_reverted(
     shop.scan()
     shop.edit_code("2")
     for text in (scan_for_email(shop), run("explain", "Shop", "Worker").out):
-        assert "A revert cannot restore Worker:CodeSha256" in text
+        assert "A revert cannot restore" in text
         assert "--revert" not in text
     with monkeypatch.context() as patch:
         patch.delenv("REPORTS_BUCKET")
@@ -88,15 +90,16 @@ def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
     for name, value in {"DEPLOYMENT": "Staging", "HAS_GATE": "true", "SCAN_TARGET": "Shop"}.items():
         monkeypatch.setenv(name, value)
     commands = extract_commands(scan_for_email(queue))
-    assert [command[0] for command in commands] == ["explain", "revert", "drift", "drift", "scan"]
+    assert [command[0] for command in commands] == ["revert", "drift", "explain"]
     assert all(command[-2:] == ["--deployment", "Staging"] for command in commands)
 
 
 def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None:
     queue.rows = {"Table": {"resourceType": "AWS::DynamoDB::Table", "physicalId": "gone", "properties": {}}}
     queue.write_state()
-    results = (run("explain", "Shop", "Table"), drift("--revert", "-y"), drift("--accept", "-y"))
-    for text in (scan_for_email(queue), *(result.output for result in results)):
+    alert = build_first_alert(ScanReport.model_validate(queue.scan()))
+    results = (run(*find_command(alert.text, "explain")), drift("--revert", "-y"), drift("--accept", "-y"))
+    for text in (alert.json, *(result.output for result in results)):
         assert all(
             part in text for part in ("cdkd orphan Shop/", "RestoreTableFromBackup", "does not come back")
         )
@@ -106,7 +109,8 @@ def test_alert_identifies_the_resource(harness: Any, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     email = scan_for_email(queue)
     (alert,) = harness.alerts()
-    for text in (email, alert["Message"], drift("--json").out):
+    assert f"AWS::SQS::Queue {queue.url.rpartition('/')[2]}" in email
+    for text in (alert["Message"], drift("--json").out):
         assert queue.url in text
         assert "console.aws.amazon.com/sqs/v3/home?region=us-east-1#/queues/https%3A%2F%2F" in text
 
@@ -123,7 +127,7 @@ def test_id_built_from_an_unknown_secret_is_masked(declared: str, harness: Any, 
     }
     queue.write_state()
     email = scan_for_email(queue)
-    assert "Physical id: ***" in email
+    assert '"physicalId":"***"' in harness.alerts()[0]["Message"]
     reports = [harness.body(key) for key in harness.stored() if key.startswith("reports/")]
     assert reports
     for text in (email, *reports, run("explain", "Shop", "Orders").output, drift("--json").output):

@@ -51,16 +51,16 @@ def _replace_queue(stack: WatchedStack) -> None:
     [
         ("Queue", lambda s: (s.live.update(Queue=30), s.deploy()), "resolved", "expected value again"),
         ("Queue", lambda s: s.revert("Queue", 30), "reverted", "a revert restored"),
-        ("Queue", lambda s: s.accept("Queue"), "accepted", f"accepted by {CALLER}"),
+        ("Queue", lambda s: s.accept("Queue"), "accepted", f"Accepted by {CALLER}"),
         ("Queue", lambda s: s.deploy(Queue=5), "declared", "template changed"),
         ("Queue", _remove_queue, "removed", "left the stack"),
         ("Queue", _replace_queue, "replaced", "replaced the resource"),
-        ("Ssh", lambda s: s.accept("Ssh"), "accepted", f"accepted by {CALLER}"),
+        ("Ssh", lambda s: s.accept("Ssh"), "accepted", f"Accepted by {CALLER}"),
         ("Ssh", lambda s: s.deploy(Ssh=5), "declared", "template changed"),
         ("Ssh", lambda s: (s.live.update(Ssh=0), s.deploy(Https=0)), "overwritten", "overwrote the edit"),
         ("Function", lambda s: s.live.update(Function=1), "resolved", "expected value again"),
         ("Function", lambda s: s.deploy(Function=2), "overwritten", "overwrote the edit"),
-        ("Function", lambda s: s.accept("Function"), "accepted", f"accepted by {CALLER}"),
+        ("Function", lambda s: s.accept("Function"), "accepted", f"Accepted by {CALLER}"),
     ],
 )
 def test_alert_says_why_a_finding_ended(
@@ -70,7 +70,8 @@ def test_alert_says_why_a_finding_ended(
     stack.scan()
     end(stack)
     (alert,) = stack.scan()
-    assert (alert["kind"], [entry["state"] for entry in alert["closed"]]) == ("resolved", [state])
+    kind = "accepted" if state == "accepted" else "resolved"
+    assert (alert["kind"], [entry["state"] for entry in alert["closed"]]) == (kind, [state])
     assert text in stack.messages[0]["email"]
     assert not stack.scan()
 
@@ -242,7 +243,8 @@ class TestCorruptObjects:
         stack.objects[key] = b"{hunter2"
         (alert,) = stack.scan() + stack.scan()
         (copy,) = (name for name, body in stack.objects.items() if b"hunter2" in body)
-        assert (alert["kind"], alert["closed"], stack.response["exitStatus"]) == ("drift", [], 1)
+        kind = "drift" if key == HISTORY else "notice"
+        assert (alert["kind"], alert["closed"], stack.response["exitStatus"]) == (kind, [], 1)
         assert key in alert["notices"][0]["message"]
         assert copy in alert["notices"][0]["message"]
 
@@ -301,7 +303,7 @@ class TestCorruptObjects:
         edit(stack, Function=5, Queue=5)
         stack.objects = {key: body for key, body in stack.objects.items() if not key.startswith(SNAPSHOT)}
         (alert,) = stack.scan() + edit(stack, Queue=30)
-        assert (alert["kind"], alert["unverified"][0]["logicalId"]) == ("incomplete", "Function")
+        assert (alert["kind"], alert["unverified"][0]["logicalId"]) == ("ended", "Function")
         stack.deploy(Function=2)
         assert get_kinds(stack.scan()) == ["resolved"]
 

@@ -292,7 +292,9 @@ class AlertMachine(RuleBasedStateMachine):
 
     def receive(self, alert: dict[str, Any], scope: set[str]) -> None:
         for entry in alert["closed"]:
-            if name := NAMES.get((entry["logicalId"], entry["path"])):
+            if entry["state"] == "ignored":
+                assert self.is_hidden(NAMES[entry["logicalId"], entry["path"]])
+            elif name := NAMES.get((entry["logicalId"], entry["path"])):
                 assert not self.is_drifted(name), f"{name} is still drifted"
                 assert entry["state"] in self.reasons[name], f"{name} was not {entry['state']}"
                 self.alerted_levels[name].clear()
@@ -308,6 +310,9 @@ class AlertMachine(RuleBasedStateMachine):
                 self.shown.add(name)
         self.flapping |= {NAMES[e["logicalId"], e["path"]] for e in alert.get("flapping", ()) if e["type"]}
         self.notices += [notice["kind"] for notice in alert.get("notices", ())]
+        self.notices += [
+            "findingHidden" for entry in alert.get("accepted", ()) if entry["severity"] == "critical"
+        ]
 
     @rule()
     def healthy_scan(self) -> None:

@@ -10,13 +10,16 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateNotFound
-from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind
+from driftwarden.core.findings import DriftPolicy, Kind
 from driftwarden.core.model import NotComparedCause, Outcome, SecretText, StackRef
 from driftwarden.notifications.alert.content import AlertContext
-from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, build_alert
+from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, build_alert, format_subject
+from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
+from tests.support.alerts import build_first_alert
+from tests.support.commands import extract_commands
 from tests.support.report_builders import ScannedResource
 from tests.unit.reports.timelines import ScanTimeline
 
@@ -25,13 +28,10 @@ SNS_LIMIT = 262_144
 LOCATION = ReportLocation(
     bucket="reports", key="reports/111122223333/us-east-1/Shop/x.json", region="eu-west-1"
 )
-STORED = AlertContext(location=LOCATION)
 
 
-def _require_alert(document: ScanReport, context: AlertContext = STORED) -> Alert:
-    notification = build_alert(document, context)
-    assert notification is not None
-    return notification
+def _require_alert(document: ScanReport) -> Alert:
+    return build_first_alert(document, location=LOCATION)
 
 
 def _measure_size(notification: Alert) -> int:
@@ -46,15 +46,6 @@ def _make_changes(count: int, value: Any = "x") -> tuple[Difference, ...]:
     return tuple(Difference(path=("P", number), expected=value, live=value) for number in range(count))
 
 
-def test_clean_scan_has_no_alert(document: Factory, finding: Factory) -> None:
-    assert build_alert(document(finding(Outcome.CLEAN), finding(Outcome.NOT_SUPPORTED)), STORED) is None
-
-
-def test_unresolvable_token_has_no_alert(document: Factory, finding: Factory) -> None:
-    unresolved = finding(Outcome.NOT_COMPARED, cause=NotComparedCause.UNRESOLVED_TOKEN)
-    assert build_alert(document(unresolved), STORED) is None
-
-
 class TestDrift:
     """Exit status 1."""
 
@@ -65,7 +56,7 @@ class TestDrift:
         )
 
     def test_subject_includes_counts(self, notification: Alert) -> None:
-        assert notification.subject == "HIGH [drift] Shop us-east-1: 1 drifted, 1 deleted"
+        assert notification.subject == "HIGH [drift] Shop us-east-1: 2 drifted"
 
     def test_the_attributes_serve_filter_policies(self, notification: Alert) -> None:
         assert notification.attributes == {
@@ -74,31 +65,25 @@ class TestDrift:
             "account": "111122223333",
             "exitStatus": "1",
             "kind": "drift",
+            "change": "new",
             "repeat": "false",
             "severity": "high",
             "source": "cdkd",
         }
 
-    @pytest.mark.parametrize(
-        "line",
-        [
-            "Stack Shop in us-east-1 (account 111122223333): 1 drifted, 1 deleted.",
-            "  Bucket (AWS::S3::Bucket)",
-            '    VersioningConfiguration.Status: "Enabled" -> "Suspended"',
-            "  Table (AWS::SNS::Topic)",
-            "  s3://reports/reports/111122223333/us-east-1/Shop/x.json",
-            "  https://eu-west-1.console.aws.amazon.com/s3/object/reports?region=eu-west-1"
-            "&prefix=reports%2F111122223333%2Fus-east-1%2FShop%2Fx.json",
-        ],
-    )
-    def test_text_includes_changes_links_and_next_steps(self, notification: Alert, line: str) -> None:
-        assert line in notification.text.splitlines()
-
-    def test_next_steps_offer_accept_and_revert(self, notification: Alert) -> None:
-        assert "driftwarden drift Shop --strict --accept --only Bucket:Versioning" in notification.text
-        assert "driftwarden drift Shop --strict --revert --only Bucket:Versioning" in notification.text
-        assert "--remove-undeclared" not in notification.text
-        assert "cdkd orphan Shop/CONSTRUCT_PATH" in notification.text
+    def test_text_has_three_lines_per_finding_and_commands_for_the_first(self, notification: Alert) -> None:
+        assert notification.text.splitlines()[:4] == [
+            "Bucket",
+            '  VersioningConfiguration.Status: "Enabled" -> "Suspended"',
+            "  HIGH: versioning is disabled: overwritten data is lost.",
+            "Table",
+        ]
+        assert [command[0] for command in extract_commands(notification.text)] == [
+            "drift",
+            "drift",
+            "explain",
+        ]
+        assert notification.text.count("https://") == 1
 
     def test_json_body_is_compact(self, notification: Alert) -> None:
         payload = json.loads(notification.json)
@@ -118,16 +103,15 @@ class TestDrift:
 
 def test_alert_and_report_have_the_same_findings(document: Factory, drifted: ScannedResource) -> None:
     report = document(drifted)
-    assert (
-        json.loads(_require_alert(report).json)["findings"] == json.loads(report.to_json_bytes())["findings"]
-    )
+    (stored,) = json.loads(report.to_json_bytes())["findings"]
+    assert json.loads(_require_alert(report).json)["findings"] == [stored | {"update": "new"}]
 
 
 def test_absent_side_is_labelled(document: Factory, finding: Factory) -> None:
     notification = _require_alert(
         document(finding(Outcome.DRIFTED, changes=(Difference(path=("Policy",), live=None),)))
     )
-    assert "    Policy: (nothing) -> null" in notification.text.splitlines()
+    assert "Policy: added null" in notification.text.splitlines()
     assert "expected" not in json.loads(notification.json)["findings"][0]
 
 
@@ -141,26 +125,15 @@ class TestIncomplete:
         return _require_alert(document(failed, finding(Outcome.CLEAN, "C")))
 
     def test_kind_is_incomplete(self, notification: Alert) -> None:
-        assert notification.subject == "WARNING [incomplete] Shop us-east-1: 1 not compared"
+        assert notification.subject == "WARNING [incomplete] Shop us-east-1: Queue not compared"
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("incomplete", "2")
 
     def test_names_permission_and_warns_of_possible_drift(self, notification: Alert) -> None:
         assert "grant sqs:GetQueueAttributes" in notification.text
-        assert "not compared may have drifted" in notification.text
-        assert "1 of 2 resources fully checked." in notification.text
+        assert "drift could be missed" in notification.text
 
     def test_it_offers_no_revert(self, notification: Alert) -> None:
         assert "--revert" not in notification.text
-
-    @pytest.mark.parametrize(
-        "cause", [cause for cause in NotComparedCause if cause is not NotComparedCause.UNRESOLVED_TOKEN]
-    )
-    def test_every_cause_has_a_next_step(
-        self, document: Factory, finding: Factory, cause: NotComparedCause
-    ) -> None:
-        notification = _require_alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
-        fix, rescan = json.loads(notification.json)["nextSteps"]
-        assert (fix[-1], rescan) == (".", "The next scheduled scan checks the stack again.")
 
 
 class TestFailed:
@@ -176,23 +149,12 @@ class TestFailed:
 
     def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:
         assert "StateNotFound: There is no state for Shop. Deploy it first." in notification.text
-        assert "drift status of this stack is unknown" in notification.text
-        assert "WHAT CHANGED" not in notification.text
-
-
-def test_reminder_is_marked_in_all_parts(document: Factory, drifted: ScannedResource) -> None:
-    notification = _require_alert(
-        document(drifted), AlertContext(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z")
-    )
-    assert notification.subject.endswith("(unchanged)")
-    assert "Unchanged since 2025-01-01T00:00:00Z: this repeats an earlier alert." in notification.text
-    assert notification.attributes["repeat"] == "true"
-    assert json.loads(notification.json)["unchangedSince"] == "2025-01-01T00:00:00Z"
+        assert "drift status is unknown" in notification.text
 
 
 def test_includes_storage_error(document: Factory, drifted: ScannedResource) -> None:
-    notification = _require_alert(document(drifted), AlertContext(storage_error="PutObject was denied"))
-    assert "  The report could not be stored: PutObject was denied" in notification.text.splitlines()
+    notification = build_first_alert(document(drifted), storage_error="PutObject was denied")
+    assert "Report: not stored. PutObject was denied" in notification.text.splitlines()
     assert json.loads(notification.json)["report"] == {"problem": "PutObject was denied"}
 
 
@@ -204,14 +166,30 @@ def test_the_subject_is_printable_ascii_of_at_most_100_characters(
     assert len(subject) <= MAX_SUBJECT_LENGTH
     assert subject.isascii()
     assert subject.isprintable()
-    assert subject.endswith("ap-southeast-2: 1 drifted")
+    assert subject.endswith("ap-southeast-2: Bucket drifted")
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    [
+        "ProductionShop~{0}NestedStack{0}NestedStackResource1A2B3C4D",
+        "ProductionShop-{0}NestedStack{0}NestedStackResource1A2B3C4D-1QW2E3R4T5Y6U",
+        "ProductionShop~{0}NestedStack{0}NestedStackResource1A2B3C4D~DbNestedStackDbNestedStackResource5E6F7A8B",
+        "Production" * 9 + "~{0}",
+    ],
+)
+def test_the_subject_tells_nested_stacks_apart(pattern: str) -> None:
+    name = pattern.format("PaymentsLedger")
+    assert "PaymentsLedger" in format_subject(
+        "critical", "drift", name, "12 drifted, 3 resolved", "ap-southeast-2"
+    )
 
 
 def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifted: ScannedResource) -> None:
     notification = _require_alert(
-        document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1"))
+        document(drifted, ref=StackRef("Shop\nFORGED\r\u2028; rm -rf ~", "us-east-1"))
     )
-    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "FORGED" not in notification.text.splitlines()
     assert "driftwarden drift 'Shop" in notification.text
 
 
@@ -230,7 +208,7 @@ def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, findin
             finding(Outcome.DELETED, bad),
         )
     )
-    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "NEXT STEP" not in notification.text.splitlines()
     assert "\x1b" not in notification.text + notification.json
 
 
@@ -248,8 +226,8 @@ def test_fits_sns_limit_and_counts_omissions(
     assert _measure_size(notification) < SNS_LIMIT
     payload = json.loads(notification.json)
     assert len(payload["findings"]) + payload["omitted"].get("findings", 0) == count
-    if omitted := payload["omitted"].get("findings"):
-        assert f"... and {omitted:,} more findings" in notification.text
+    assert len(notification.text.splitlines()) <= (15 if count == 1 else 25)
+    assert count == 1 or f"... and {count - 5:,} more" in notification.text
 
 
 def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding: Factory) -> None:
@@ -264,7 +242,7 @@ def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding
     ]
     notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
     assert _measure_size(notification) < SNS_LIMIT
-    assert "more findings" in notification.text
+    assert "more in the report" in notification.text
 
 
 def test_many_children_are_summarized_and_a_new_one_is_named(
@@ -274,11 +252,10 @@ def test_many_children_are_summarized_and_a_new_one_is_named(
     for known in (children[:-1], children):
         report = document(finding(Outcome.DRIFTED, changes=known), policy=DriftPolicy(undeclared="drift"))
         changes = timeline.apply(report)
-    payload = json.loads(_require_alert(report, AlertContext(changes=changes)).json)
+    payload = json.loads(build_alert(report, AlertContext(changes=changes)).json)
     assert (payload["updates"], payload["findings"][0]["path"]) == ({"new": 1}, "Records.r100")
     assert payload["omittedAdditions"] == ["Bucket Records: 76 more additions (76 medium)"]
-    reverts = [step for step in payload["nextSteps"] if "--revert" in step]
-    assert ["--only Bucket:Records.r" in step for step in reverts] == [True] * 3
+    assert format_alert_text(payload).splitlines()[2] == "Records.r100: added"
 
 
 def test_huge_error_message_fits(failure_report: Factory) -> None:
@@ -297,6 +274,13 @@ def test_long_values_are_excerpted_at_first_difference(document: Factory, findin
     assert len(entry["expected"]) < 250
 
 
+@pytest.mark.parametrize("length", [100, 5_000])
+def test_text_shows_where_long_values_differ(document: Factory, finding: Factory, length: int) -> None:
+    change = Difference(path=("Body",), expected="s" * length + "-before", live="s" * length + "-after")
+    line = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,)))).text.splitlines()[2]
+    assert ("-before" in line, "-after" in line, len(line) <= 120) == (True, True, True)
+
+
 def test_long_lists_show_only_added_and_removed_elements(document: Factory, finding: Factory) -> None:
     kept = [{"Port": port, "Description": "kept as it was"} for port in range(10)]
     opened = {"Port": 22, "Cidr": "0.0.0.0/0"}
@@ -306,7 +290,7 @@ def test_long_lists_show_only_added_and_removed_elements(document: Factory, find
     assert "expected" not in entry
     assert [json.loads(text) for text in entry["added"]] == [opened]
     assert [json.loads(text) for text in entry["removed"]] == [kept[0]]
-    assert '+ {"Port":22,"Cidr":"0.0.0.0/0"}' in notification.text
+    assert 'added {"Port":22,"Cidr":"0.0.0.0/0"}; removed {"Port":0' in notification.text
 
 
 def test_many_new_elements_are_counted(document: Factory, finding: Factory) -> None:
@@ -316,7 +300,7 @@ def test_many_new_elements_are_counted(document: Factory, finding: Factory) -> N
     notification = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,))))
     entry = json.loads(notification.json)["findings"][0]
     assert len(entry["added"]) + entry["addedMore"] == 40
-    assert "+ and 35 more" in notification.text
+    assert "and 39 more" in notification.text
 
 
 def test_secrets_are_redacted(redactor: Redactor, document: Factory, finding: Factory) -> None:
@@ -357,9 +341,7 @@ class TestSeverity:
             finding(Outcome.NOT_COMPARED, "C", resource_type="AWS::RDS::DBInstance"),
             ref=StackRef("Shop", "us-east-1"),
         )
-        notification = build_alert(report, AlertContext())
-        assert notification is not None
-        return notification
+        return _require_alert(report)
 
     def test_highest_severity_is_an_attribute(
         self, document: Callable[..., ScanReport], finding: Callable[..., ScannedResource]
@@ -372,20 +354,6 @@ class TestSeverity:
         self, document: Callable[..., ScanReport], finding: Callable[..., ScannedResource]
     ) -> None:
         text = self.make_alert(document, finding).text
-        assert "Highest severity: CRITICAL (1 critical, 1 medium)." in text
-        assert "    CRITICAL: API activity is no longer logged [L-TRAIL, CloudTrail.1]" in text
-        assert "      MEDIUM: behaviour may differ [G5]" in text
-        assert "    Potential severity of undetected drift: critical." in text
-
-
-def test_unreturned_properties_are_listed_but_trigger_no_alert(
-    document: Factory, drifted: ScannedResource, finding: Factory
-) -> None:
-    unreturned = Gap(cause=GapCause.UNRETURNED, path=("Backups",), reason="returned in the other region only")
-    partly = finding(Outcome.CLEAN, "Database", gaps=(unreturned,))
-    notification = _require_alert(document(drifted, partly))
-    assert "Some declared values of Database were not compared." in notification.text
-    alone = document(partly)
-    assert alone.exit_status == 0
-    assert alone.summary.checked == 0
-    assert alone.resources[0].gaps == (unreturned,)
+        assert "  CRITICAL: API activity is no longer logged." in text.splitlines()
+        assert "Not compared: 1." not in text
+        assert "critical drift could be missed" in text

@@ -28,23 +28,23 @@ def test_alerts_of_a_stack_share_a_thread(scan: SinkHarness) -> None:
         scan(*findings)
     first, last = _receive_messages(scan)
     assert first["metadata"]["threadId"] == last["metadata"]["threadId"]
-    assert first["content"]["title"] == "MEDIUM [drift] Shop us-east-1: 1 drifted"
+    assert first["content"]["title"] == "MEDIUM [drift] Shop us-east-1: Queue drifted"
     assert "VisibilityTimeout: 30 -> 60".replace(">", "&gt;") in first["content"]["description"]
-    assert "Closed (resolved): `Queue`" in last["content"]["description"]
+    assert "Ended (was medium)" in last["content"]["description"]
 
 
 def test_most_severe_finding_comes_first(scan: SinkHarness) -> None:
     scan(make_drifted(), make_critical())
     (message,) = _receive_messages(scan)
     text = message["content"]["description"]
-    assert text.index("`Url`") < text.index("`Queue`")
+    assert text.index("Url") < text.index("Queue")
     assert message["metadata"]["relatedResources"] == ["Url", "Queue"]
 
 
 def test_long_message_is_truncated_with_count(scan: SinkHarness) -> None:
     scan(*(make_drifted(f"Queue{number}", "v" * 100) for number in range(90)))
     (message,) = _receive_messages(scan)
-    assert " more; see the full report." in message["content"]["description"]
+    assert "85 more in the report." in message["content"]["description"]
 
 
 def test_markup_is_escaped(scan: SinkHarness) -> None:

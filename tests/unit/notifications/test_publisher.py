@@ -331,7 +331,7 @@ class TestAttribution:
         delivery = deliver(document(drifted), trail())
         (alert,) = _receive_alerts(destinations)
         assert alert["findings"][0]["status"]["who"]["person"] == "ann"
-        assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in format_alert_text(alert)
+        assert "By ann (Admin) at 2025-01-31T08:00:00Z, with PutBucketVersioning" in format_alert_text(alert)
         stored = destinations.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
         assert json.loads(stored)["findings"][0]["status"]["who"]["event"] == "PutBucketVersioning"
 

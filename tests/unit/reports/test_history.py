@@ -86,11 +86,17 @@ class TestReminders:
         assert (len(changes.reminders), changes.change) == (1, "persisting")
         assert not timeline.scan(finding).is_alert_due
 
-    def test_critical_reminder_is_independent_of_other_findings(self, timeline: ScanTimeline) -> None:
+    def test_critical_reminder_includes_lesser_findings(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical())
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=4 * HOUR).reminders) == [
-            "Url"
+        changes = timeline.scan(make_drifted(), make_critical(), after=4 * HOUR)
+        assert get_logical_ids(changes.reminders) == ["Url", "Queue"]
+
+    def test_other_alerts_do_not_postpone_a_reminder(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_critical())
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=3 * HOUR).listed) == [
+            "Queue"
         ]
+        assert get_logical_ids(timeline.scan(make_critical()).reminders) == ["Url"]
 
 
 class TestResolution:

@@ -156,7 +156,7 @@ class AlertSummary:
             return self._iter_failure_steps()
         if self.drift:
             first = self.drift[0]
-            heading = [NextStep(f"These commands are for {first.id}")] if len(self.items) > 1 else []
+            heading = [NextStep(f"These commands are for {first.id}")] if self.drift[1:] else []
             return (*heading, *commands.iter_alert_steps(first))
         if self.uncompared:
             return [NextStep("Details, and how to acknowledge a gap", commands.format_drift())]

@@ -6,6 +6,7 @@ several. The payload and the report have the rest.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -123,9 +124,11 @@ def _describe_ended(entry: Mapping[str, Any]) -> _Item:
 
 
 def _describe(entry: Mapping[str, Any], change: str, rating: str) -> _Item:
+    # Mail clients would turn a queue's URL into a link.
+    physical_id = re.sub(r"^https?://.*/", "", entry.get("physicalId", ""))
     return _Item(
         name=shorten_middle(entry.get("constructPath") or entry["logicalId"], _LINE_LENGTH),
-        resource=shorten_middle(f"{entry['type']} {entry.get('physicalId', '')}".strip(), _LINE_LENGTH),
+        resource=shorten_middle(f"{entry['type']} {physical_id}".strip(), _LINE_LENGTH),
         change=shorten_middle(change, 2 * _LINE_LENGTH),
         rating=shorten_middle(rating, _TEXT_LENGTH),
         id=entry.get("id", ""),

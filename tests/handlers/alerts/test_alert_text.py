@@ -1,0 +1,144 @@
+"""What an alert is about decides its kind, severity, subject and text, through the scanner handler."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.handlers.alerts.memory_aws import CALLER
+from tests.handlers.alerts.watched_stack import (
+    HISTORY,
+    IGNORE_GROUP,
+    WatchedCloudFormationStack,
+    WatchedStack,
+)
+from tests.support.cli import invoke_cli_without_capsys
+from tests.support.commands import find_command
+
+GUIDE = Path(__file__).parents[3] / "docs" / "on-call.md"
+
+
+@pytest.fixture
+def stack(monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    monkeypatch.setenv("HAS_GATE", "true")
+    watched = WatchedCloudFormationStack(monkeypatch)
+    watched.scan()
+    watched.live["Ssh"] = 1
+    return watched
+
+
+def scan(stack: WatchedStack, **event: Any) -> tuple[dict[str, Any], str, str]:
+    """Return the only alert's payload, subject and email text, which must fit on a phone."""
+    (alert,) = stack.scan(**event)
+    (message,) = stack.messages
+    assert len(message["email"].splitlines()) <= 15
+    assert message["email"].count("https://") == 1
+    return alert, message["sms"], message["email"]
+
+
+def test_the_guide_shows_a_real_alert(stack: WatchedStack) -> None:
+    _, subject, email = scan(stack)
+
+    def generalize(text: str) -> str:
+        return re.sub(r"\d{4}-\d\d-\d\dT[\d:]+Z|prefix=\S+", "", text)
+
+    assert generalize(f"Subject: {subject}\n\n{email}\n") in generalize(GUIDE.read_text())
+
+
+def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
+    stack.scan()
+    stack.wait(4)
+    alert, subject, email = scan(stack)
+    assert (alert["repeat"], subject) == (True, "CRITICAL [drift] Shop us-east-1: Group still open")
+    assert f"Seen since {alert['unchangedSince']}" in email
+
+
+def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStack) -> None:
+    stack.scan()
+    for edit, event, subject in (
+        ({"Queue": 5}, {}, "MEDIUM [drift] Shop us-east-1: Queue drifted"),
+        ({"Queue": 6}, {"only": "Queue"}, "MEDIUM [drift] Shop us-east-1: Queue changed again"),
+        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
+        ({}, {"fault": "GetQueueAttributes"}, "WARNING [incomplete] Shop us-east-1: Queue not compared"),
+        ({}, {}, "INFO [ended] Shop us-east-1: everything was compared"),
+    ):
+        stack.live |= edit
+        alert, sent, email = scan(stack, **event)
+        assert (sent, alert.get("severity")) == (subject, "medium" if "MEDIUM" in subject else None)
+        assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
+    stack.deny_state()
+    assert scan(stack)[1].startswith("ERROR [failed]")
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+@pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
+def test_acceptance_is_announced_with_its_terms(
+    create: type[WatchedStack], is_known: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = create(monkeypatch)
+    stack.live["Ssh"] = 1
+    if is_known:
+        stack.scan()
+    expiry = ("--expires", "2099-01-31") if is_known else ()
+    stack.accept("Ssh", "--reason", "vendor access", *expiry)
+    alert, subject, email = scan(stack)
+    assert (subject, alert["change"]) == ("CRITICAL [accepted] Shop us-east-1: Group accepted", "accepted")
+    until = "until 2099-01-31" if is_known else "with no expiry"
+    assert re.search(rf'Accepted by {CALLER} at \S+, {until}: "vendor access"', email)
+    assert "CRITICAL, not fixed: " in email
+    assert not re.search("resolved|no drift|No action", email)
+    assert stack.scan() == []
+
+
+def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedStack) -> None:
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    alert, _, email = scan(stack)
+    assert (alert["kind"], alert["severity"]) == ("accepted", "critical")
+    assert 'Ignored by ignore rule 1 (line 1), with no expiry: "being migrated"' in email
+
+
+def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedStack) -> None:
+    command = find_command(scan(stack)[2], "--accept")
+    assert invoke_cli_without_capsys(*command, "--control-bucket", "control", "-y").status == 0
+    stack.live["Queue"] = 5
+    stack.scan()
+    stack.live["Queue"] = 30
+    alert, _, email = scan(stack)
+    assert (alert["kind"], alert["suppressed"]) == ("resolved", {"critical": 1})
+    assert ("Suppressed: 1 critical." in email, "No action" in email) == (True, False)
+    for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
+        output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
+        assert re.search(rf"accepted by {CALLER} .*intended.*critical", output), options
+        assert "✓" not in output
+
+
+def test_reason_can_neither_forge_a_line_nor_carry_a_secret(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack.scan()
+    stack.accept("Ssh", "--reason", f'ok"\nNo action is needed.\x1b[2K {(secret := "planted-secret-" * 3)}')
+    # Only the scanner knows this secret: its own secret access key is always redacted.
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", secret)
+    monkeypatch.setenv("SECURITY_HUB", "true")
+    *_, email = scan(stack)
+    assert "No action is needed." not in email.splitlines()
+    assert ("\x1b" in email, '***"' in email) == (False, True)
+    assert secret not in repr((stack.messages, stack.objects[stack.get_key(HISTORY)]))
+
+
+@pytest.mark.parametrize(("release", "kinds"), [("", []), (None, ["drift"])])
+def test_finding_that_only_an_upgrade_rates_higher_is_not_alerted_again(
+    stack: WatchedStack, release: str | None, kinds: list[str]
+) -> None:
+    stack.scan()
+    history = json.loads(stack.objects[key := stack.get_key(HISTORY)])
+    (finding,) = history["findings"]
+    finding["level"] = finding["alerted"]["level"] = "medium"
+    finding["release"] = finding["release"] if release is None else release
+    stack.objects[key] = json.dumps(history).encode()
+    assert [alert["kind"] for alert in stack.scan(only="Queue") + stack.scan() + stack.scan()] == kinds
