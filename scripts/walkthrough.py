@@ -133,7 +133,7 @@ class Walkthrough:
         return check()
 
     def scan(self, stacks: Sequence[str], *, has_drift: bool) -> None:
-        """Run the deployed scanners of the stacks, and print the first line of each result."""
+        """Run the deployed scanners of the stacks, and print the summary line of each result."""
 
         def run_scanners() -> str:
             output = self.run_cli("scan", *stacks, status=int(has_drift))
@@ -143,7 +143,7 @@ class Walkthrough:
             return output
 
         lines = self.retry(run_scanners).splitlines()
-        self.progress.print_detail("\n".join(line for line in lines if line.startswith("Stack ")))
+        self.progress.print_detail("\n".join(line for line in lines if " — " in line))
 
     def read_alert(self, stack: str, paths: Collection[str]) -> list[str]:
         """Wait for a drift alert that has a finding for each of the property paths, and return their ids."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -89,21 +90,16 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
     gate.deployment.scan("Network")
     alert = receive_alert(gate, "Network", "drift")
-    assert [command[0] for command in extract_commands(alert)] == [
-        "explain",
-        "revert",
-        "drift",
-        "drift",
-        "scan",
-    ]
+    assert [command[0] for command in extract_commands(alert)] == ["revert", "drift", "explain"]
 
-    for text in (alert, run(gate, alert, "explain")):
-        run(gate, text, "--revert", "--yes")
-        assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
-        iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
+    run(gate, run(gate, alert, "explain"), "--revert", "--yes")
+    assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
+    iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
     run(gate, alert, "--accept", "--yes")
-    run(gate, alert, "scan")
-    assert "accepted the live value" in receive_alert(gate, "Network", "resolved")
+    gate.deployment.scan("Network")
+    accepted = receive_alert(gate, "Network", "accepted")
+    assert "CRITICAL, not fixed" in accepted
+    assert "suppressed" in run(gate, accepted, "status")
 
 
 @pytest.mark.slow
@@ -125,18 +121,19 @@ def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver
     }
     functions.create_function(**properties, Code={"ZipFile": zip_code("1")})
     record(gate, "Archive", "AWS::Lambda::Function", "worker", **properties)
-    run(gate, incomplete, "scan")
+    run(gate, incomplete, "drift")
+    run(gate, failed, "scan")
     assert extract_commands(receive_alert(gate, "Archive", "resolved")) == []
 
     functions.update_function_code(FunctionName="worker", ZipFile=zip_code("2"))
     gate.deployment.scan("Archive")
     alert = receive_alert(gate, "Archive", "drift")
-    assert [command[0] for command in extract_commands(alert)] == ["explain", "drift", "scan"]
+    assert [command[0] for command in extract_commands(alert)] == ["drift", "explain"]
     explanation = run(gate, alert, "explain")
     assert all(text in explanation for text in ("changed since the snapshot", "CodeSha256: new since"))
     run(gate, alert, "--accept", "--yes")
-    run(gate, alert, "scan")
-    receive_alert(gate, "Archive", "resolved")
+    run(gate, failed, "scan")
+    receive_alert(gate, "Archive", "accepted")
 
 
 def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) -> None:
@@ -148,19 +145,21 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     gate.deployment.scan("Ledger")
     alert = receive_alert(gate, "Ledger", "drift")
 
-    pending, email = request(gate, alert, "state machine with")
-    timeout, tag = (command for command in extract_commands(alert) if "request" in command)
-    assert "VisibilityTimeout" in run(gate, gate.run_cli(*timeout).out, "show")
+    timeout, tag = re.findall(r"\(([0-9a-f-]{21})\)", alert)
+    explanation = run(gate, alert, "explain")
+    (label,) = re.findall(rf"{timeout}.*state machine with", explanation)
+    pending, email = request(gate, explanation, label)
+    assert "VisibilityTimeout" in run(gate, run(gate, alert, "request"), "show")
     start(gate, "Decide", email, "reject")
     finish(gate, pending, "rejected")
 
-    pending, email = request(gate, alert, "state machine with")
+    pending, email = request(gate, explanation, label)
     start(gate, "Decide", email, "approve")
-    assert tag[2] in finish(gate, pending, "reverted")
+    assert tag in finish(gate, pending, "reverted")
     live = gate.run_cli("read", "Ledger", "Main").reports
     assert (live["VisibilityTimeout"], len(live["Tags"])) == (30, 1)
 
-    pending = gate.open("Ledger", findings=[tag[2]])
+    pending = gate.open("Ledger", findings=[tag])
     run(gate, gate.render_notification("approvalRequested", pending), "approve")
     finish(gate, pending, "reverted")
     assert not sqs.list_queue_tags(QueueUrl=url).get("Tags")

@@ -247,7 +247,7 @@ class TestCommands:
         explained = invoke("explain", get_id("Orders"), "--state-bucket=state", "--reports-bucket=reports")
         assert find_command(explained.out, "request") == find_command(alert, "request")
         assert "is awaiting approval" in invoke(*find_command(alert, "request")).out
-        again = gate.plan(**find_input(alert, "state machine with"))
+        again = gate.plan(**find_input(explained.out, "state machine with"))
         assert (again["outcome"], again["review"]["scope"]) == (
             "alreadyOpen",
             {"findings": [get_id("Orders")]},
@@ -270,7 +270,7 @@ class TestCommands:
             "Reason: undo",
             "Deadline: 2025-01-31T09:15:00Z",
             "120 -> 30",
-            "Edited by zoe",
+            "edited by zoe",
         ):
             assert part in shown
         assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
@@ -293,10 +293,12 @@ class TestNotification:
         record_editor(drifted_gate)
         plan = open_request(drifted_gate, findings=[get_id("Orders", "DelaySeconds")], requestedBy="ann")
         text = get_last_email(drifted_gate)[1]
-        assert len(text.splitlines()) <= 20
+        open("/tmp/wt/alerts_req.txt", "w").write("Subject: %s\n\n%s\n" % get_last_email(drifted_gate))
+        assert len(text.splitlines()) <= 17
+        assert "zoe" in plan["review"]["editedBy"][get_id("Orders", "DelaySeconds")]
         assert text.count('{"planId"') == 2
         assert find_input(text, "approve")["planId"] == plan["planId"][:12]
-        for part in ("by: ann", "Reason: undo", "Decide by", "DelaySeconds: 7 -> ", "Edited by zoe"):
+        for part in ("by: ann", "Reason: undo", "1 approval by", "DelaySeconds: 7 -> ", "edited by zoe"):
             assert part in text
 
     @pytest.mark.parametrize("has_chat", [True, False])

@@ -14,6 +14,7 @@ import pytest
 from driftwarden.notifications.sinks import eventbridge
 from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 from driftwarden.secrets.redact import Redactor
+from tests.support.report_builders import as_ignored
 from tests.unit.notifications.conftest import SinkHarness
 from tests.unit.reports.timelines import make_clean, make_critical, make_drifted, make_unread
 
@@ -51,6 +52,14 @@ def test_finding_id_is_stable_across_lifecycle(scan: SinkHarness) -> None:
         ("Finding Changed", "Queue"),
         ("Finding Resolved", "Queue"),
     ]
+
+
+def test_suppressed_finding_is_not_sent_as_resolved(scan: SinkHarness) -> None:
+    scan(make_drifted())
+    scan(make_clean(changes=(as_ignored(make_drifted().changes[0], "tuned by hand"),)))
+    (finding,) = scan.get_hub_findings()
+    assert (finding["RecordState"], "Ignored (tuned by hand)" in finding["Description"]) == ("ARCHIVED", True)
+    assert _receive_events(scan) == [("Finding New", "Queue"), ("Finding Accepted", "Queue")]
 
 
 def test_unchanged_findings_are_not_resent(scan: SinkHarness, fail_operation: Callable[..., Any]) -> None:

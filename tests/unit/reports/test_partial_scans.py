@@ -198,8 +198,8 @@ def test_stack_stays_drifted_while_other_findings_are_open(
     deliver(partial_report(finding(Outcome.CLEAN)))
     _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
-    assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("drift", "resolved", 1)
-    assert envelope["MessageAttributes"]["kind"]["Value"] == "drift"
+    assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("ended", "resolved", 1)
+    assert envelope["MessageAttributes"]["kind"]["Value"] == "ended"
     assert [closed["logicalId"] for closed in alert["closed"]] == ["Bucket"]
 
 
@@ -216,7 +216,7 @@ def test_closing_last_finding_resolves_stack(
     _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["exitStatus"]) == ("resolved", 0)
-    assert "The rest of the stack was not scanned" in alert["meaning"]
+    assert "The rest of the stack was not scanned" in alert["notes"][0]
 
 
 def test_unchanged_partial_scan_sends_no_alert(

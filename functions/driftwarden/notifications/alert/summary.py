@@ -116,7 +116,7 @@ class AlertSummary:
         return ", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked"
 
     def list_notes(self) -> list[str]:
-        """List up to two lines: what else the stack has, and the conditions of the scan."""
+        """List the lines about what else the stack has, and about the conditions of the scan."""
         document, changes = self.document, self.changes
         others = (*changes.unchanged, *changes.deferred, *changes.unscanned)
         counts = {
@@ -126,6 +126,7 @@ class AlertSummary:
         }
         conditions = {
             "The stack was destroyed. Retained resources may still have drift.": document.destroyed,
+            "The rest of the stack was not scanned.": document.is_partial and self.kind == "resolved",
             "A deployment was running.": document.during_deployment,
             "Flapping: more changes at this severity wait for the next reminder.": changes.flapping,
         }

@@ -54,10 +54,10 @@ class TestApprovalNotification:
     ) -> None:
         text = build_approval_notification(approval(), plan, links, {}).text
         for part in (
-            "stack Shop in eu-central-1 (account 111122223333, source cdkd)",
+            "stack Shop (cdkd)\nAccount 111122223333, eu-central-1",
             "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
             "Reason: undo",
-            "Decide by 2025-02-01T08:15:00Z",
+            "Needs 1 approval by 2025-02-01T08:15:00Z",
             "Orders (AWS::SQS::Queue, https://sqs/orders)",
             "VisibilityTimeout: 120 -> 30",
             "Events (AWS::SNS::Topic), deleted: the resource was deleted",
@@ -109,7 +109,7 @@ class TestApprovalNotification:
         ).text
         assert len(text.splitlines()) <= 20
         assert all(warning in text for warning in warnings)
-        assert f"Ends finding {finding} [HIGH], reported as: requests no longer" in text
+        assert f"Ends HIGH finding {finding}. Until then: requests no longer" in text
 
     def test_task_token_is_excluded(
         self, approval: Make, plan: PlanDocument, links: NotificationLinks
@@ -239,7 +239,7 @@ class TestOutcomeNotification:
         notification = build_outcome_notification(outcome(ending, error="StateNotFound: none"), links)
         assert notification.attributes["kind"] == ending.value
         assert notification.subject.partition(" ")[2].startswith("[revert] Shop eu-central-1: ")
-        assert "s3://reports/plans/Shop/p.json" in notification.text
+        assert links.document.console_url in notification.text
 
     def test_failures_are_listed_first(self, outcome: Make, result: Make, links: NotificationLinks) -> None:
         results = [result("Orders"), result("Returns", RevertStatus.FAILED, reason="grant sqs:X")]
