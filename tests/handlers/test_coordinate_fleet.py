@@ -6,6 +6,7 @@ import json
 from datetime import UTC, datetime
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
@@ -327,6 +328,17 @@ class TestDigest:
             alert["owner"]: {stack["stack"]: stack["updates"] for stack in alert["stacks"]}
             for alert in alerts
         }
+
+    def test_text_names_findings_and_one_stack_gets_its_commands(
+        self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        publish = Mock()
+        monkeypatch.setattr("coordinate_fleet.digest.publish_to_owner", publish)
+        fleet.run()
+        texts = {call.args[2].attributes["owner"]: call.args[2].text for call in publish.call_args_list}
+        assert [len(text.splitlines()) <= 15 for text in texts.values()] == [True, True]
+        assert ("30 -> 120" in texts["platform"], "--accept" in texts["platform"]) == (True, True)
+        assert texts["shop"].count("MEDIUM Queue VisibilityTimeout (") == 2
 
     def test_reports_each_change_once(self, fleet: FleetHarness) -> None:
         fleet.run()

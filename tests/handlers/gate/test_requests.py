@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -136,14 +137,20 @@ class TestFindings:
             gate.plan(findings=[compute_finding_id(StackId("999999999999", "us-east-1", "Shop"), "A", "B")])
         assert "AssumeRole" in dict(gate.calls.recorded)
 
-    def test_planner_reads_no_stored_report_or_history(self, drifted_gate: Any) -> None:
-        drifted_gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+    def test_forged_history_changes_only_the_editor_in_the_review(self, drifted_gate: Any) -> None:
+        before = drifted_gate.plan(findings=[get_id("Orders")])
+        record_editor(drifted_gate)
+        history = drifted_gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
+        history["findings"] = [{**f, "level": "low", "digest": "00"} for f in history["findings"]]
+        drifted_gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
         drifted_gate.calls.recorded.clear()
-        assert drifted_gate.plan(findings=[get_id("Orders")])["resources"] == 1
+        after = drifted_gate.plan(findings=[get_id("Orders")])
+        assert after["review"].pop("editedBy") == {get_id("Orders"): "zoe: E at T, console [exact]"}
+        assert after["review"] == before["review"]
         read = {
             p["Key"].split("/")[0] for _, p in drifted_gate.calls.recorded if p.get("Bucket") == "reports"
         }
-        assert read == {"snapshots", "plans", "decisions"}
+        assert read == {"snapshots", "plans", "decisions", "findings"}
 
 
 class TestWholeStack:
@@ -293,9 +300,9 @@ class TestNotification:
         record_editor(drifted_gate)
         plan = open_request(drifted_gate, findings=[get_id("Orders", "DelaySeconds")], requestedBy="ann")
         text = get_last_email(drifted_gate)[1]
-        open("/tmp/wt/alerts_req.txt", "w").write("Subject: %s\n\n%s\n" % get_last_email(drifted_gate))
         assert len(text.splitlines()) <= 17
-        assert "zoe" in plan["review"]["editedBy"][get_id("Orders", "DelaySeconds")]
+        guide = (Path(__file__).parents[3] / "docs" / "approval.md").read_text()
+        assert [line for line in text.splitlines() if line[:11] not in guide] == []
         assert text.count('{"planId"') == 2
         assert find_input(text, "approve")["planId"] == plan["planId"][:12]
         for part in ("by: ann", "Reason: undo", "1 approval by", "DelaySeconds: 7 -> ", "edited by zoe"):

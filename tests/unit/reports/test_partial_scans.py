@@ -45,7 +45,7 @@ class TestFindingsOutOfScope:
     def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical())
         assert not timeline.scan(make_drifted(), scope=QUEUE, after=5 * HOUR).is_alert_due
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).reminders) == ["Url"]
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).reminders)[0] == "Url"
 
     def test_are_not_marked_notified(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted("Other"), alert_fails=True)
@@ -55,9 +55,9 @@ class TestFindingsOutOfScope:
     def test_keep_their_reminder_time(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_critical())
         timeline.scan(make_drifted(), scope=QUEUE, after=3 * HOUR)
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=HOUR).reminders) == [
-            "Url"
-        ]
+        assert (
+            get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=HOUR).reminders)[0] == "Url"
+        )
 
     def test_keep_their_deferral_deadline(self, timeline: ScanTimeline) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}

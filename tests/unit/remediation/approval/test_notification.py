@@ -54,7 +54,7 @@ class TestApprovalNotification:
     ) -> None:
         text = build_approval_notification(approval(), plan, links, {}).text
         for part in (
-            "stack Shop (cdkd)\nAccount 111122223333, eu-central-1",
+            "Shop (cdkd), eu-central-1, account 111122223333",
             "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
             "Reason: undo",
             "Needs 1 approval by 2025-02-01T08:15:00Z",

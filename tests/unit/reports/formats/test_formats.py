@@ -119,8 +119,8 @@ class TestCsv:
 
 class TestMarkdown:
     def test_one_row_per_finding_by_severity(self, scan: ScanReport) -> None:
-        title, _, *table = render("markdown", scan).partition("\n\nWarnings")[0].splitlines()
-        assert title == "### Driftwarden: 4 findings in 1 stack"
+        title, _, *table = render("markdown", scan).partition("\n\nSuppressed")[0].splitlines()
+        assert title == "### Driftwarden: 4 findings in 1 stack, 1 suppressed"
         cells = [line.split(" | ") for line in table[2:]]
         assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
         assert cells[1][3] == "deleted"
@@ -163,7 +163,7 @@ class TestJunit:
             "Orders": ["failure"],
             "Quiet": ["skipped", "system-out"],
             "Topic": ["failure"],
-            "Tuned": ["skipped"],
+            "Tuned": ["skipped", "system-out"],
             "Url": ["failure"],
         }
         counted = {name: suite.get(name) for name in ("tests", "failures", "errors", "skipped")}
