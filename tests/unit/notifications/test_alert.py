@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -15,7 +16,7 @@ from driftwarden.core.model import NotComparedCause, Outcome, SecretText, StackR
 from driftwarden.notifications.alert.content import AlertContext
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, build_alert, format_subject
 from driftwarden.notifications.alert.text import format_alert_text
-from driftwarden.reports.document import ScanReport
+from driftwarden.reports.document import ScannerInfo, ScanReport
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
 from tests.support.alerts import build_first_alert
@@ -150,6 +151,20 @@ class TestFailed:
     def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:
         assert "StateNotFound: There is no state for Shop. Deploy it first." in notification.text
         assert "drift status is unknown" in notification.text
+
+
+def test_longest_alert_about_one_finding_in_another_account(
+    document: Factory, drifted: ScannedResource, timeline: ScanTimeline
+) -> None:
+    scanner = ScannerInfo(account="999999999999", region="eu-west-1", has_gate=True)
+    report = document(drifted).model_copy(update={"scanner": scanner})
+    changes = timeline.apply(report)
+    changes = replace(changes, unchanged=changes.new, suppressed=changes.new)
+    report = report.model_copy(update={"during_deployment": "the stack is locked"})
+    alert = build_alert(report, AlertContext(changes=changes, location=LOCATION))
+    assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: Bucket drifted"
+    assert "in account 999999999999 with AWS_REGION=eu-west-1" in alert.text
+    assert len(alert.text.splitlines()) <= 14, "one more line is for the author"
 
 
 def test_includes_storage_error(document: Factory, drifted: ScannedResource) -> None:

@@ -45,8 +45,12 @@ class Alert:
 
 def build_alert(document: ScanReport, context: AlertContext) -> Alert:
     """Build the alert that is due for a scan, truncating its lists to fit the SNS size limit."""
+    # The accounts of a fleet often have stacks of the same name.
+    is_remote = document.scanner and document.scanner.account != document.account
+    location = f"{document.account} {document.region}" if is_remote else document.region
     return fit_to_sns_limit(
-        lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit)), _LIST_LIMITS
+        lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit), location),
+        _LIST_LIMITS,
     )
 
 
@@ -64,13 +68,13 @@ def fit_to_sns_limit(build: Callable[[int], Alert], limits: Sequence[int]) -> Al
     return candidate
 
 
-def _build_from_payload(payload: dict[str, Any]) -> Alert:
+def _build_from_payload(payload: dict[str, Any], location: str) -> Alert:
     level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
     headline = payload["headline"] + (
         " (unchanged)" if payload["repeat"] and payload["kind"] != "drift" else ""
     )
     return Alert(
-        subject=format_subject(level, payload["kind"], payload["stack"], headline, payload["region"]),
+        subject=format_subject(level, payload["kind"], payload["stack"], headline, location),
         text=format_alert_text(payload),
         json=dumps(payload).decode(),
         attributes={
@@ -81,7 +85,7 @@ def _build_from_payload(payload: dict[str, Any]) -> Alert:
     )
 
 
-def format_subject(level: str, kind: str, name: str, summary: str, region: str = "") -> str:
+def format_subject(level: str, kind: str, name: str, summary: str, location: str = "") -> str:
     """Format `HIGH [drift] Shop us-east-1: Orders drifted` as ASCII, within the length that SNS allows.
 
     Args:
@@ -90,9 +94,9 @@ def format_subject(level: str, kind: str, name: str, summary: str, region: str =
         name: The stack, fleet or account. It loses what the CDK repeats in a nested stack's name, and then
             as much of its middle as needed.
         summary: What happened. It is cut only to leave room for a long name.
-        region: The stack's region, if any.
+        location: The stack's region, if any, after its account where that is needed.
     """
-    head, place = f"{level.upper()} [{kind}] ", f" {region}: " if region else ": "
+    head, place = f"{level.upper()} [{kind}] ", f" {location}: " if location else ": "
     name = _NESTED_STACK_NAME.sub(r"\1", name)
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
     name = shorten_middle(name, max(room - len(summary), _MIN_NAME_LENGTH))
