@@ -62,13 +62,6 @@ class StackCommands:
         gate = scanner.deployment if scanner.has_gate else ""
         return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate)
 
-    def build_explain_step(self, logical_id: str) -> NextStep:
-        """Return the step that looks up a resource's changes in CloudTrail."""
-        return NextStep(
-            f"To see who changed {logical_id}, and the narrowest rule that ignores the change",
-            self._format("explain", logical_id),
-        )
-
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept and explain a finding. `explain` has the full advice."""
         if not finding.revertible:
@@ -138,18 +131,9 @@ class StackCommands:
         """Return a `drift` command that compares as the scanner does."""
         strict = ("--strict",) if self.ref.source is SourceKind.CDKD else ()
         undeclared = ("--undeclared", "ignore") if self.ignores_undeclared else ()
-        return self._format("drift", *strict, *arguments, *undeclared)
-
-    def _format(self, command: str, *arguments: str) -> str:
+        stack = ("--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options)
         return format_cli_command(
-            self.deployment,
-            command,
-            self.ref.name,
-            *arguments,
-            "--stack-region",
-            self.ref.region,
-            *SOURCE_ADVICE[self.ref.source].options,
-            *self.options,
+            self.deployment, "drift", self.ref.name, *strict, *arguments, *undeclared, *stack
         )
 
 

@@ -20,7 +20,7 @@ __all__ = ["MAX_BYTES", "MAX_SUBJECT_LENGTH", "Alert", "AlertContext", "build_al
 MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes, which includes message attributes."""
 MAX_SUBJECT_LENGTH: Final = 100
-_MIN_NAME_LENGTH: Final = 40
+_MIN_NAME_LENGTH: Final = 32
 _NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackResource[0-9A-F]{8}")
 _LIST_LIMITS: Final = (60, 20, 5, 0)
 _TEXT_ATTRIBUTES: Final = ("stack", "region", "source", "account", "owner", "kind", "severity", "change")
