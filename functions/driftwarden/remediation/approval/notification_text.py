@@ -156,8 +156,8 @@ def _get_stack(fields: dict[str, Any]) -> StackId:
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
     actor, approvals = payload["requestedBy"], payload["decide"]["approvals"]
-    place = f"{payload['stack']} ({payload['source']}), {payload['region']}, account {payload['account'] or 'unknown'}"
-    yield f"Revert in {place}: {format_scope(payload['scope'])}"
+    place = f"{payload['region']}, account {payload['account'] or 'unknown'}"
+    yield f"Revert in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"
     yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated; see CloudTrail'}"
     yield f"Reason: {payload['reason'] or '(none given)'}"
     yield f"Needs {format_count(approvals, 'approval')} by {payload['expiresAt']}."
