@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketError
+from driftwarden.remediation.approval.client import ApprovalClient
 from tests.cloudformation.conftest import QUEUE, REGION, Account
 from tests.support.cli import CliResult
 from tests.support.cloudformation import NESTED, FakeCloudFormation, FakeStack
@@ -199,6 +201,26 @@ class TestConstructPaths:
     def test_explain_accepts_the_printed_path(self, account: Account, stack: tuple[str, ...]) -> None:
         result = account.run("explain", *stack, "Prod/Shop/Data/Jobs:1/Resource")
         assert "Jobs (AWS::SQS::Queue) in custom~Data" in result.out
+
+
+def test_request_selects_the_open_findings_of_a_construct(
+    account: Account, run_scanner: Callable[[], list[Any]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    account.deploy_queue().template["Resources"]["Jobs"]["Metadata"] = {"aws:cdk:path": "App/Jobs/Resource"}
+    account.set_timeout(90)
+    account.sqs.tag_queue(QueueUrl=account.url, Tags={"added": "manually"})
+    run_scanner()
+    rows = map(json.loads, account.run("drift", "Shop", "--format", "jsonl").out.splitlines())
+    ids = {row["path"]: row["id"] for row in rows}
+    client = Mock(clients=Clients(), gate_resources=Mock(reports="reports"))
+    client.request.return_value = {"outcome": "alreadyOpen", "planId": "1"}
+    monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
+
+    account.run("revert", "request", "App/Jobs", "--reason", "undo")
+    client.request.assert_called_once_with({"findings": [ids["VisibilityTimeout"]]}, "undo")
+    account.run("revert", "request", "123456789012/App/Jobs", "--remove-undeclared", "--reason", "undo")
+    assert set(client.request.call_args.args[0]["findings"]) == set(ids.values())
+    assert "no open finding" in account.run("revert", "request", "App/Other", "--reason", "undo").err
 
 
 class TestExplainStoredFinding:

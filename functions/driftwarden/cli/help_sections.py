@@ -27,6 +27,10 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "AWS access": ("--profile", "--role-arn", "--region"),
 }  # fmt: skip
 REPLACEMENTS: Final[Mapping[str, str]] = {
+    **dict.fromkeys(
+        ("--resource", "--remove", "--remove-all", "--only-removals", "--digest"),
+        "select findings with `revert request ID...`; an approver approves the whole plan",
+    ),
     "--who": "`explain` always shows who made the change",
     "index": "use `driftwarden status`, with `--format html` for the page",
     "stacks": "`driftwarden status --verbose` lists the stacks, watched or not",

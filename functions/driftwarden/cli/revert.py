@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
+from functools import wraps
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.cli.options import deployment_options
+from driftwarden.cli.options import deployment_options, source_option, stack_region_option
 from driftwarden.core.advice import format_cli_command
-from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.model import SourceKind
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
@@ -21,6 +20,22 @@ if TYPE_CHECKING:
 
 
 reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
+
+
+def pass_gate(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the deployment's options to a command, and pass it the gate's client and the output."""
+
+    @deployment_options
+    @click.pass_obj
+    @wraps(command)
+    def run(redactor: Redactor, /, **options: Any) -> int:
+        # Imported lazily: it is slow to load and only these commands need it.
+        from driftwarden.remediation.approval.client import ApprovalClient
+
+        client = ApprovalClient.from_deployment(Clients(profile=options["profile"]), options["deployment"])
+        return command(client, ConsoleOutput(json=options["as_json"], redactor=redactor), **options)
+
+    return run
 
 
 @click.group()
@@ -34,150 +49,106 @@ def revert() -> None:
 @revert.command()
 @click.argument("names", nargs=-1, required=True, metavar="ID...|[ACCOUNT/]STACK")
 @click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove its undeclared values.")
-@click.option("--stack-region", metavar="REGION", help="The stack's region; the deployment's by default.")
-@click.option(
-    "--source",
-    type=click.Choice([kind.value for kind in SourceKind]),
-    help="Needed if both sources have such a stack.",
-)
+@stack_region_option
+@source_option
 @reason_option
-@deployment_options
-@click.pass_obj
-def request(redactor: Redactor, /, *, names: tuple[str, ...], reason: str, **options: Any) -> int:
-    """Request a revert of findings, or of a whole stack. Nothing changes until it is approved."""
+@pass_gate
+def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, ...], **options: Any) -> int:
+    """Request a revert of findings, or of a whole stack. Nothing changes until it is approved.
+
+    A construct path in place of STACK selects the open findings in that construct.
+    """
+    from driftwarden.cli.commands.revert_targets import build_selection
     from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH
 
-    given = {
-        "region": options["stack_region"],
-        "source": options["source"],
-        "removals": options["remove_undeclared"],
-    }
-    selection = {name: value for name, value in given.items() if value}
-    has_ids = all(map(is_finding_id, names))
-    if selection if has_ids else len(names) > 1:
-        raise click.UsageError(
-            "Name either finding ids, or one stack. Only a stack takes --stack-region, --source and "
-            "--remove-undeclared."
-        )
-    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
-    account, _, stack = names[0].rpartition("/")
-    whole = {"stack": stack, "region": client.clients.region} | ({"account": account} if account else {})
-    target = {"findings": names} if has_ids else whole
-    response = client.request(target | selection, reason)
-    if out.json:
-        out.print_json(response)
-        return 0
+    response = client.request(build_selection(client, names, options), options["reason"])
     outcome, plan_id = response["outcome"], response["planId"][:SHORT_ID_LENGTH]
+    lines = []
     if "account" in response:
-        out.print_line(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
+        lines.append(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
     if outcome == "nothingToRevert":
-        out.print_line("Nothing to revert: all recorded values match AWS.")
+        lines.append("Nothing to revert: all recorded values match AWS.")
     elif outcome == "alreadyOpen":
-        out.print_line(f"The same plan is already awaiting approval: {plan_id}")
+        lines.append(f"The same plan is already awaiting approval: {plan_id}")
     else:
         counts = f"{response['resources']} resources to revert, {response['removals']} with values to remove"
-        out.print_line(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} refused).")
-    out.print_line(f"Review it: {_format_show_command(plan_id, options)}")
-    return 0
+        lines.append(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} refused).")
+    return _print_result(out, response, *lines, f"Review it: {_format_show_command(plan_id, options)}")
 
 
 @revert.command()
 @click.argument("plan_id")
-@deployment_options
-@click.pass_obj
-def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
+@pass_gate
+def show(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, **_: Any) -> int:
     """Print a plan and its status."""
     from driftwarden.remediation.approval.record_text import render_plan_record, serialize_plan_record
 
-    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
-    plan_status = client.get_plan_record(plan_id)
-    if out.json:
-        out.print_json(serialize_plan_record(plan_status))
-    else:
-        for line in render_plan_record(plan_status):
-            out.print_line(line)
-    return 0
+    record = client.get_plan_record(plan_id)
+    return _print_result(out, serialize_plan_record(record), *render_plan_record(record))
 
 
 @revert.command(name="list")
-@deployment_options
-@click.pass_obj
-def list_requests(redactor: Redactor, /, **options: Any) -> int:
+@pass_gate
+def list_requests(client: ApprovalClient, out: ConsoleOutput, /, **_: Any) -> int:
     """List the open requests and the 50 most recent ones."""
     from driftwarden.remediation.approval.record_text import render_requests
 
-    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
     requests = client.list_requests()
-    if out.json:
-        out.print_json([request.to_dict() for request in requests])
-    else:
-        out.print_lines(map(StyledLine, render_requests(requests)))
-    return 0
+    return _print_result(out, [request.to_dict() for request in requests], *render_requests(requests))
 
 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@deployment_options
-@click.pass_obj
-def approve(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
+@pass_gate
+def approve(
+    client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **options: Any
+) -> int:
     """Print a plan and approve all of it. In a terminal, ask first."""
     from driftwarden.remediation.approval.record_text import render_plan_record
 
-    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
     record = client.get_plan_record(plan_id)
-    out.print_lines(map(StyledLine, render_plan_record(record)))
+    for line in render_plan_record(record):
+        out.print_line(line)
     if sys.stdin.isatty() and not out.confirm("Approve this plan?"):
         out.print_line("No decision was sent.")
         return 1
     response = client.decide(record.plan.plan_id, "approve", reason=reason)
-    if out.json:
-        out.print_json(response)
-    else:
-        pending = f" {response['missing']} more approval(s) needed." if response["missing"] else ""
-        out.print_line(f"Approved.{pending} Follow it: {_format_show_command(plan_id, options)}")
-    return 0
+    pending = f" {response['missing']} more approval(s) needed." if response["missing"] else ""
+    return _print_result(
+        out, response, f"Approved.{pending} Follow it: {_format_show_command(plan_id, options)}"
+    )
 
 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@deployment_options
-@click.pass_obj
-def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
+@pass_gate
+def cancel(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **_: Any) -> int:
     """Cancel a pending revert request."""
-    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
-    response = _create_approval_client(options).cancel(plan_id, reason)
-    if out.json:
-        out.print_json(response)
-    else:
-        out.print_line(f"Cancelled: plan {plan_id}. Nothing was changed.")
-    return 0
+    response = client.cancel(plan_id, reason)
+    return _print_result(out, response, f"Cancelled: plan {plan_id}. Nothing was changed.")
 
 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@deployment_options
-@click.pass_obj
-def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
+@pass_gate
+def reject(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **_: Any) -> int:
     """Reject an entire plan."""
-    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
-    response = _create_approval_client(options).decide(plan_id, "reject", reason=reason)
+    response = client.decide(plan_id, "reject", reason=reason)
+    return _print_result(out, response, f"Rejected: plan {plan_id}. Nothing was changed.")
+
+
+def _print_result(out: ConsoleOutput, value: object, *lines: str) -> int:
+    """Print `value` with `--json`, and otherwise the lines. Returns exit code 0."""
     if out.json:
-        out.print_json(response)
-    else:
-        out.print_line(f"Rejected: plan {plan_id}. Nothing was changed.")
+        out.print_json(value)
+    for line in () if out.json else lines:
+        out.print_line(line)
     return 0
 
 
 def _format_show_command(plan_id: str, options: dict[str, Any]) -> str:
     profile = ("--profile", options["profile"]) if options["profile"] else ()
     return format_cli_command(options["deployment"], "revert", "show", plan_id, *profile)
-
-
-def _create_approval_client(options: dict[str, Any]) -> ApprovalClient:
-    # Imported lazily: it is slow to load and only these commands need it.
-    from driftwarden.remediation.approval.client import ApprovalClient
-
-    return ApprovalClient.from_deployment(Clients(profile=options["profile"]), options["deployment"])

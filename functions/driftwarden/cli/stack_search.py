@@ -17,7 +17,7 @@ from driftwarden.core.finding_ids import find_stack, is_finding_id
 from driftwarden.core.formatting.names import format_stack_name, format_untrusted
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.scan.sources import open_source
-from driftwarden.state.selection import get_only_name, is_pattern, search_templates, suggest_names
+from driftwarden.state.selection import get_only_name, is_pattern, search_stacks, suggest_names
 from driftwarden.state.source import StackSource
 
 ALL_REGIONS: Final = "all"
@@ -150,7 +150,10 @@ class StackSearch:
             ]
             raise self._build_not_found_error()
         path, store = targets[0], self._stores[SourceKind.CLOUDFORMATION]
-        refs = search_templates(store, refs, path, lambda paths: bool(find_selector(path, paths)))
+        refs = [ref for ref in refs if ref.source is store.kind]
+        refs = list(
+            search_stacks(refs, path, lambda ref: find_selector(path, store.get_construct_paths(ref)))
+        )
         if len(refs) > 1:
             raise UsageError(f"{path} is in {' and '.join(map(format_stack_name, refs))}. Name the stack.")
         if not refs:
@@ -264,12 +267,13 @@ def _list_stacks(store: StackSource, region: str | None) -> Sequence[StackRef]:
 def _select_by_path(scope: str, nested: bool, store: StackSource, region: str | None) -> Sequence[StackRef]:
     """Select whole stacks only, so that the path of one resource never reverts its neighbours."""
 
-    def is_inside(paths: Mapping[str, str]) -> bool:
-        return any(paths.values()) and all(contains_construct(scope, path) for path in paths.values() if path)
+    def is_inside(ref: StackRef) -> bool:
+        paths = list(filter(None, store.get_construct_paths(ref).values()))
+        return bool(paths) and all(contains_construct(scope, path) for path in paths)
 
     if store.kind is SourceKind.CDKD:
         return ()
-    refs = search_templates(store, _list_stacks(store, region), scope, is_inside)
+    refs = search_stacks(_list_stacks(store, region), scope, is_inside)
     if not refs:
         raise StateNotFound(
             f"No stack in {region} has the construct path {format_untrusted(scope)}. To select a resource "

@@ -44,9 +44,9 @@ def matches_stack(name: str, ref: StackRef, paths: Iterable[str] = ()) -> bool:
     )
 
 
-def has_default_name(ref: StackRef, path: str) -> bool:
-    """Return whether the CDK would give the top-level stack of `ref` its name if it contained `path`."""
-    return f"{path}/".replace("/", "-").startswith(f"{ref.root.name}-")
+def has_default_name(stack: str, path: str) -> bool:
+    """Return whether the CDK would give the name of this stack, or of its root, to the stack of `path`."""
+    return f"{path}/".replace("/", "-").startswith(stack.partition("~")[0] + "-")
 
 
 def find_logical_id(name: str, paths: Mapping[str, str]) -> str:

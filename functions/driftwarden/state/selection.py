@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from fnmatch import fnmatchcase
-from itertools import compress
+from typing import TypeVar
 
 from driftwarden.core.construct_paths import has_default_name
 from driftwarden.core.errors import StateNotFound, UsageError
 from driftwarden.core.formatting.names import format_stack_name, format_untrusted
-from driftwarden.core.model import StackRef
-from driftwarden.state.source import StackSource
+from driftwarden.core.model import StackId, StackRef
 
 _MAX_LISTED = 20
 _MAX_SUGGESTED = 5
-_MAX_CONCURRENT_TEMPLATES = 8
+_MAX_CONCURRENT_SEARCHES = 8
+
+S = TypeVar("S", StackRef, StackId)
+T = TypeVar("T")
 
 
 def select_stacks(
@@ -61,19 +63,18 @@ def select_stacks(
     return tuple(selected)
 
 
-def search_templates(
-    source: StackSource, refs: Sequence[StackRef], path: str, matches: Callable[[Mapping[str, str]], bool]
-) -> list[StackRef]:
-    """Return the stacks whose construct paths, by logical id, satisfy `matches`.
+def search_stacks(stacks: Sequence[S], path: str, search: Callable[[S], T]) -> dict[S, T]:
+    """Search stacks for a construct path, and return the results that are not empty or False.
 
     Each stack costs a request, so those that the CDK would name after `path` are tried first.
     """
-    with ThreadPoolExecutor(_MAX_CONCURRENT_TEMPLATES) as pool:
+    with ThreadPoolExecutor(_MAX_CONCURRENT_SEARCHES) as pool:
         for is_likely in (True, False):
-            group = [ref for ref in refs if has_default_name(ref, path) is is_likely]
-            if found := list(compress(group, map(matches, pool.map(source.get_construct_paths, group)))):
+            group = [stack for stack in stacks if has_default_name(stack.name, path) is is_likely]
+            results = zip(group, pool.map(search, group), strict=True)
+            if found := {stack: result for stack, result in results if result}:
                 return found
-    return []
+    return {}
 
 
 def is_pattern(name: str) -> bool:

@@ -1,0 +1,80 @@
+"""Converts the arguments of `revert request` to the input of the `revert` state machine."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from driftwarden.core.construct_paths import contains_construct, is_construct_path
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.remediation.approval.client import ApprovalClient
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.state.selection import search_stacks
+
+
+def build_selection(
+    client: ApprovalClient, names: Sequence[str], options: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the findings or the stack to revert.
+
+    Raises:
+        UsageError: The arguments conflict, or a construct path does not select findings of one stack.
+    """
+    region, removals = options["stack_region"], options["remove_undeclared"]
+    given = {"region": region, "source": options["source"], "removals": removals}
+    selection = {name: value for name, value in given.items() if value}
+    has_ids = all(map(is_finding_id, names))
+    if selection if has_ids else len(names) > 1:
+        raise UsageError(
+            "Name either finding ids, or one stack or construct path. Ids do not take --stack-region, "
+            "--source and --remove-undeclared."
+        )
+    if has_ids:
+        return {"findings": names}
+    account, name = names[0].split("/", 1) if re.match(r"\d{12}/", names[0]) else ("", names[0])
+    if not is_construct_path(name):
+        return (
+            {"stack": name, "region": client.clients.region}
+            | selection
+            | ({"account": account} if account else {})
+        )
+    bucket = ReportBucket(client.clients, client.gate_resources.reports)
+    stacks = [
+        stack
+        for stack in bucket.list_stacks(HISTORIES)
+        if stack.source is SourceKind.CLOUDFORMATION
+        and account in ("", stack.account)
+        and region in (None, stack.region)
+    ]
+    return {"findings": _find_open_findings(bucket, stacks, name, removals=removals)}
+
+
+def _find_open_findings(
+    bucket: ReportBucket, stacks: Sequence[StackId], path: str, *, removals: bool
+) -> list[str]:
+    """Use the scanners' histories, because a requester may have no access to the stack's template."""
+
+    def list_ids(stack: StackId) -> list[str]:
+        history = load_history(bucket, stack).history
+        return [
+            history.get_id(finding)
+            for finding in history.open_findings
+            if contains_construct(path, finding.construct_path)
+            and (removals or finding.kind not in (Kind.UNDECLARED, Kind.ADDITION))
+        ]
+
+    found = search_stacks(stacks, path, list_ids)
+    if not found:
+        raise UsageError(
+            f"The scanners have no open finding in {path}. Undeclared values need --remove-undeclared."
+        )
+    if len(found) > 1:
+        choices = ", ".join(f"{stack.account}/{stack.name} ({stack.region})" for stack in found)
+        raise UsageError(f"{path} has findings in several stacks. Request one at a time: {choices}.")
+    return next(iter(found.values()))
