@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
@@ -20,7 +20,7 @@ from runtime.scan_event import ScanEvent, parse_role_account
 ChangeMessage: TypeAlias = ScanEvent | Mapping[str, Any]
 """A postponed scan or a CloudTrail record."""
 
-MAX_WRITES_PER_SCAN: Final = 500
+MAX_WRITES_PER_SCAN: Final = 250
 """Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
 _ACCOUNT_ID: Final = re.compile(r"\d{12}")
 
@@ -45,11 +45,13 @@ class RescanRequest:
             yield {
                 **full_scan,
                 "postponed": self.postponed,
-                "touched": [
-                    {"logicalId": write.logical_id, "at": write.at, "deployer": write.deployer}
-                    for write in writes[start : start + MAX_WRITES_PER_SCAN]
-                ],
+                "touched": [_serialize_write(write) for write in writes[start : start + MAX_WRITES_PER_SCAN]],
             }
+
+
+def _serialize_write(write: ResourceWrite) -> dict[str, Any]:
+    event = {"event": asdict(write.event)} if write.event else {}
+    return {"logicalId": write.logical_id, "at": write.at, "deployer": write.deployer, **event}
 
 
 def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[ChangeMessage]:
@@ -113,7 +115,5 @@ def build_rescan_requests(
             continue
         request.postponed = max(request.postponed, message.postponed)
         for entry in message.touched:
-            request.add(
-                ResourceWrite(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
-            )
+            request.add(ResourceWrite(**{**dict(entry), "at": entry.at.isoformat()}))
     return requests.values()

@@ -9,6 +9,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.scan.attribution.events import WriteEvent
 from runtime.function import ScannerEnvironment, format_validation_error
 
 UNKNOWN_REGION: Final = "unknown"
@@ -22,13 +23,14 @@ _MODEL_CONFIG = ConfigDict(
 
 
 class ResourceWriteEntry(BaseModel):
-    """A write to a resource: its time, and whether a deployment principal made it."""
+    """A write to a resource: its time, whether a deployment principal made it, and its CloudTrail event."""
 
     model_config = _MODEL_CONFIG
 
     logical_id: str = Field(min_length=1, max_length=512)
     at: AwareDatetime = Field(strict=False)
     deployer: bool = False
+    event: WriteEvent | None = None
 
 
 class IntegrationSettings(BaseModel):
@@ -90,6 +92,12 @@ class ScanEvent(BaseModel):
     def selected_ids(self) -> tuple[str, ...]:
         """The sorted logical ids of a partial scan; empty for a full scan."""
         return tuple(sorted({write.logical_id for write in self.touched}))
+
+    @property
+    def triggers(self) -> dict[str, WriteEvent]:
+        """The latest CloudTrail event that touched each resource, by logical id."""
+        writes = sorted(self.touched, key=lambda write: write.at)
+        return {write.logical_id: write.event for write in writes if write.event}
 
 
 def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:

@@ -137,7 +137,7 @@ def run_scan(
     report = replace(
         report, corrupt_objects=tuple(filter(None, problems)), warnings=(*report.warnings, *warnings)
     )
-    attributor = Attributor(state=state, findings=report.findings, clients=clients)
+    attributor = Attributor(state=state, findings=report.findings, clients=clients, triggers=event.triggers)
     return CompletedScan(report, attributor, rules, unconfirmed_reverts=reverts)
 
 

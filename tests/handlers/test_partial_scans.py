@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from dataclasses import asdict
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -13,6 +14,7 @@ from botocore.client import BaseClient
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.scan.attribution.events import parse_write_event
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
@@ -288,3 +290,28 @@ def test_partial_scan_leaks_no_secret(shop: PartialScanStack) -> None:
     )
     assert reference in everything
     assert "battery" not in everything
+
+
+@pytest.mark.parametrize("has_history", [False, True])
+def test_change_event_names_the_author_before_event_history_has_it(
+    shop: PartialScanStack, monkeypatch: pytest.MonkeyPatch, has_history: bool
+) -> None:
+    def make_record(user: str, day: int) -> dict[str, Any]:
+        return {
+            "eventSource": "sqs.amazonaws.com",
+            "eventName": "SetQueueAttributes",
+            "eventTime": f"2100-01-0{day}T00:00:00Z",
+            "userIdentity": {"type": "IAMUser", "userName": user},
+            "requestParameters": {"queueUrl": shop.urls["Orders"]},
+        }
+
+    real = BaseClient._make_api_call
+    history = {"Events": [{"CloudTrailEvent": json.dumps(make_record("earlier", 1))}] * has_history}
+    monkeypatch.setattr(
+        BaseClient, "_make_api_call", lambda *call: history if call[1] == "LookupEvents" else real(*call)
+    )
+    monkeypatch.setenv("ATTRIBUTION", "true")
+    shop.edit("Orders")
+    shop.scan(make_write("Orders") | {"event": asdict(parse_write_event(make_record("mallory", 2)))})
+    (finding,) = json.loads(shop.harness.body(FINDINGS))["findings"]
+    assert finding["who"]["person"] == "mallory"

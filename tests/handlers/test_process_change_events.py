@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import ANY, Mock
 
 import pytest
 from botocore.client import BaseClient
@@ -121,7 +121,9 @@ def test_write_starts_scan_of_resource(changes: ChangeEventHarness) -> None:
                 "region": "us-east-1",
                 "undeclared": "report",
                 "postponed": 0,
-                "touched": [{"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "deployer": False}],
+                "touched": [
+                    {"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "deployer": False, "event": ANY}
+                ],
             },
         )
     ]
@@ -257,14 +259,16 @@ def test_bucket_failure_fails_batch(changes: ChangeEventHarness) -> None:
         changes.send(make_write_event())
 
 
-def test_event_content_is_not_logged_or_forwarded(changes: ChangeEventHarness) -> None:
+def test_event_content_is_not_logged_and_only_the_caller_is_forwarded(changes: ChangeEventHarness) -> None:
     changes.send(
         make_write_event(requestParameters={"queueUrl": f"{HOST}/orders", "attributes": {"Policy": SECRET}})
     )
-    output = changes.harness.log() + changes.harness.printed() + json.dumps(changes.started)
-    assert len(changes.started) == 1
-    for text in (SECRET, "ann@example.com", "198.51.100.7"):
-        assert text not in output
+    output = changes.harness.log() + changes.harness.printed()
+    ((_, scan),) = changes.started
+    assert scan["touched"][0]["event"]["person"] == "ann@example.com"
+    assert "ann@example.com" not in output
+    for text in (SECRET, "198.51.100.7"):
+        assert text not in output + json.dumps(scan)
 
 
 def test_scanner_accepts_generated_event(

@@ -4,28 +4,34 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from datetime import datetime
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackState
+from driftwarden.scan.attribution.events import Attribution, WriteEvent
 
-if TYPE_CHECKING:
-    from driftwarden.scan.attribution.events import Attribution
+_TRIGGER_WINDOW: Final = timedelta(minutes=10)
+"""A write that is this much older than the event that started a scan has had a scan of its own."""
 
 log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Attributor:
-    """Looks up who changed the resources of a stack, using the scan's credentials."""
+    """Looks up who changed the resources of a stack, using the scan's credentials.
+
+    `triggers` are the change events that started the scan, by logical id. They name the author if event
+    history, which can be minutes behind EventBridge, does not have the write yet.
+    """
 
     state: StackState
     findings: Sequence[Finding]
     clients: Clients
+    triggers: Mapping[str, WriteEvent] = field(default_factory=dict)
 
     def attribute(
         self,
@@ -62,4 +68,16 @@ class Attributor:
                 break
             if result.attribution:
                 attributions[logical_id] = result.attribution
+        for logical_id in self.triggers.keys() & logical_ids:
+            if _is_superseded(attributions.get(logical_id), trigger := self.triggers[logical_id]):
+                attributions[logical_id] = Attribution(event=trigger, certainty="resource only")
         return attributions
+
+
+def _is_superseded(found: Attribution | None, trigger: WriteEvent) -> bool:
+    try:
+        return not found or (
+            datetime.fromisoformat(trigger.time) - datetime.fromisoformat(found.event.time) > _TRIGGER_WINDOW
+        )
+    except (TypeError, ValueError):
+        return False

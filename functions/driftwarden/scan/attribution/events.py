@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
+from pydantic import ConfigDict
+
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.property_paths import iter_strings
@@ -80,6 +82,8 @@ _GLOBAL_REGIONS: Final = {"aws": "us-east-1", "aws-cn": "cn-north-1", "aws-us-go
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WriteEvent:
     """The reportable fields of a CloudTrail write event. `person` is the most specific identity in it."""
+
+    __pydantic_config__ = ConfigDict(extra="forbid")
 
     event_id: str
     time: str

@@ -1,17 +1,17 @@
 """Matches a CloudTrail event to the resources that it modified.
 
-Only the event time and whether a deployment principal made the call are retained.
+Request parameters can contain secrets, so only the caller, operation and time are retained.
 """
 
 from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from driftwarden.scan.attribution.events import get_resource_references
+from driftwarden.scan.attribution.events import WriteEvent, get_resource_references, parse_write_event
 from driftwarden.scan.attribution.operations import is_configuration_change
 from driftwarden.scan.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
 
@@ -23,6 +23,7 @@ class ResourceWrite:
     logical_id: str
     at: str
     deployer: bool = False
+    event: WriteEvent | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,9 +57,9 @@ def match_writes(
         (record.get("eventSource"), record.get("awsRegion")),
     )
     by_deployer = _matches_principal(record, principals.deployers)
-    at = _get_event_time(record)
+    at, event = _get_event_time(record), parse_write_event(record)
     return [
-        (stack, ResourceWrite(logical_id=resource.logical_id, at=at, deployer=by_deployer))
+        (stack, ResourceWrite(logical_id=resource.logical_id, at=at, deployer=by_deployer, event=event))
         for stack in stacks
         if at and record.get("recipientAccountId") == stack.account
         for resource in stack.resources
