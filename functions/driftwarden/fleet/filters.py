@@ -57,5 +57,5 @@ class StackFilter:
 def _may_contain(stack: StackId, name: str) -> bool:
     if is_finding_id(name):
         return compute_finding_id(stack, "", "").partition("-")[0] == name.partition("-")[0]
-    is_inside = is_construct_path(name) and has_default_name(stack.ref, name)
+    is_inside = is_construct_path(name) and has_default_name(stack.name, name)
     return name == stack.account or is_inside or matches_stack(name, stack.ref)
