@@ -88,10 +88,8 @@ def test_resolves_only_findings_in_scope(shop: PartialScanStack) -> None:
     shop.edit("Orders", 30)
     shop.scan("Orders")
     (alert,) = shop.harness.alerts()
-    assert (json.loads(alert["Message"])["kind"], json.loads(alert["Message"])["unscannedFindingCount"]) == (
-        "drift",
-        1,
-    )
+    body = json.loads(alert["Message"])
+    assert (body["kind"], body["notes"][0].startswith("Also open: 1 ")) == ("ended", True)
     states = {entry["logicalId"]: entry["state"] for entry in shop.harness.report(FINDINGS)["findings"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
 

@@ -34,8 +34,6 @@ class SourceAdvice:
         expected: What the source's expected values are called.
         left_alone: Why a revert keeps the live values that the template omits.
         recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
-        repair: What to do about an unreadable resource entry.
-        rules_file: Where the ignore rules are.
         other_account: How to address a stack in the member account `{account}`.
         replace: What to do about a value that a revert cannot write.
         accept_prompt: Asks whether to accept `{count}` values of `{stack}`.
@@ -48,8 +46,6 @@ class SourceAdvice:
     recreate: str = _REMOVE_AND_ADD
     # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
     recreate_nested: str = _REMOVE_AND_ADD
-    repair: str
-    rules_file: str
     other_account: str
     replace: str
     accept_prompt: str
@@ -62,8 +58,6 @@ SOURCE_ADVICE: Final = {
         left_alone="this resource has no observed-capture baseline",
         recreate="In the CDK app, run `cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the "
         "resource's aws:cdk:path), then `cdkd deploy {stack}`",
-        repair=f"Malformed state records: {RESTORE_STATE}",
-        rules_file="_driftwarden/ignore.toml in the state bucket",
         other_account="use account {account} instead",
         replace="change the property in the template and run `cdkd deploy --replace`, which may recreate the "
         "resource without its data",
@@ -74,8 +68,6 @@ SOURCE_ADVICE: Final = {
         options=("--source", SourceKind.CLOUDFORMATION.value),
         expected="expected values",
         left_alone="the template omits some live values",
-        repair="Unreadable resources: check the stack's events and template, then update the stack",
-        rules_file="ignore.toml in the control bucket",
         other_account="add --role-arn with a role in account {account}",
         replace="change the property in the template and deploy, which may recreate the resource without "
         "its data",

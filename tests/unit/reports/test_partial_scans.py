@@ -177,11 +177,11 @@ def test_alert_lists_scope_and_other_open_findings(
     deliver(partial_report(drifted))
     _, envelope = _receive_envelopes(destinations)
     alert = json.loads(envelope["Message"])
-    assert (alert["kind"], alert["change"], alert["scannedResources"], alert["unscannedFindingCount"]) == (
+    assert (alert["kind"], alert["change"], alert["scannedResources"], alert["notes"]) == (
         "drift",
         "new",
         ["Bucket"],
-        1,
+        ["Also open: 1 high."],
     )
 
 

@@ -50,10 +50,10 @@ def summarize_change(
     return {**entry, "shortened": True, **{name: formatted[name] for name in sides}}
 
 
-def format_change_summary(entry: Mapping[str, Any], names: tuple[str, str] = _SIDES) -> Iterator[str]:
-    """Yield indented text lines for a summary from `summarize_change`."""
+def format_change_summary(entry: Mapping[str, Any]) -> Iterator[str]:
+    """Yield indented text lines for a summary from `summarize_change` with the default names."""
     if not {"removed", "added"} & set(entry):
-        yield f"    {entry['path']}: {_format_side(entry, names[0])} -> {_format_side(entry, names[1])}"
+        yield f"    {entry['path']}: {_format_side(entry, 'from')} -> {_format_side(entry, 'to')}"
         return
     yield f"    {entry['path']}:"
     for sign, name in (("-", "removed"), ("+", "added")):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -26,7 +25,6 @@ from driftwarden.reports.storage.location import ReportLocation
 _MAX_NAME_LENGTH: Final = 255
 _MAX_TEXT_LENGTH: Final = 600
 _MAX_LIST_ELEMENTS: Final = 5
-_MAX_SUMMARY_ENTRIES: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +64,7 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
         "suppressed": Counter(finding.level.value for finding in changes.suppressed),
         "unchangedSince": is_reminder and max((finding.since for finding in changes.listed), default=""),
         "duringDeployment": document.during_deployment,
+        "scannedResources": [shorten(name, _MAX_NAME_LENGTH) for name in document.scanned_resources[:limit]],
         "omittedAdditions": [shorten(text, _MAX_TEXT_LENGTH) for text in additions[:limit]],
         "warnings": [shorten(text, _MAX_TEXT_LENGTH) for text in document.warnings[:limit]],
     }
@@ -83,7 +82,6 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
         "exitStatus": summary.exit_status,
         "repeat": is_reminder,
         **{name: value for name, value in optional.items() if value},
-        **_build_partial_scan_fields(document, changes),
         **_build_history_fields(summary, limit),
         "summary": document.summary.model_dump(by_alias=True),
         **_build_error_fields(document),
@@ -92,18 +90,6 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
         # A truncated command could act on more than its finding.
         "nextSteps": [step for step in summary.list_steps() if len(step) <= 2 * _MAX_TEXT_LENGTH],
         **_build_links(document, context),
-    }
-
-
-def _build_partial_scan_fields(document: ScanReport, changes: AlertableChanges) -> dict[str, Any]:
-    if not document.is_partial:
-        return {}
-    return {
-        "scannedResources": [
-            shorten(name, _MAX_NAME_LENGTH) for name in document.scanned_resources[:_MAX_SUMMARY_ENTRIES]
-        ],
-        "scannedResourceCount": len(document.scanned_resources),
-        "unscannedFindingCount": sum(finding.is_open for finding in changes.unscanned),
     }
 
 
@@ -182,17 +168,13 @@ def _build_error_fields(document: ScanReport) -> dict[str, Any]:
 
 
 def _build_links(document: ScanReport, context: AlertContext) -> dict[str, Any]:
-    """Return the report's links. The HTML report has a download command, because the bucket is private."""
+    """Return the report's links. A failed scan has no HTML page."""
     if (location := context.location) is None:
         return {"report": {"problem": shorten(context.storage_error, _MAX_TEXT_LENGTH)}}
     report = {"uri": location.uri, "console": location.console_url}
     if document.error:
         return {"report": report}
-    return {
-        "report": report | {"pageConsole": location.page_console_url},
-        "page": location.page_uri,
-        "downloadCommand": f"aws s3 cp {shlex.quote(location.page_uri)} report.html",
-    }
+    return {"report": report | {"pageConsole": location.page_console_url}, "page": location.page_uri}
 
 
 def _select_findings(summary: AlertSummary, limit: int) -> tuple[list[Finding], list[str]]:

@@ -30,7 +30,6 @@ from driftwarden.remediation.approval.notification_fields import (
     build_remaining_entry,
     build_result_entry,
     build_stack_fields,
-    count_by_kind,
     count_omitted,
     format_count,
     truncate_optional,
@@ -119,17 +118,12 @@ def build_approval_notification(
     warnings = lists.pop("warnings")
 
     def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
-        hidden: dict[str, Any] = (
-            {"warnings": len(warnings) - warning_limit} if warnings[warning_limit:] else {}
-        )
-        for name, entries in lists.items():
-            hidden |= count_by_kind(name, (entry.get("kind", entry["type"]) for entry in entries[limit:]))
         payload = {
             **header,
             "warnings": warnings[:warning_limit],
             **{name: entries[:limit] for name, entries in lists.items()},
             "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
-            "hidden": hidden,
+            "hidden": count_omitted(warning_limit, warnings=len(warnings)),
         }
         return _build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import summarize_change
@@ -163,16 +162,6 @@ def _truncate_list(texts: Sequence[str]) -> list[str]:
 def truncate_optional(text: str | None) -> str | None:
     """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
     return None if text is None else shorten(text, MAX_NAME_LENGTH)
-
-
-def count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
-    """Return the number of each kind under `name`, most common first, or {} if there are none."""
-    counts = Counter(kinds)
-    return (
-        {name: {shorten(kind, MAX_NAME_LENGTH): number for kind, number in counts.most_common()}}
-        if counts
-        else {}
-    )
 
 
 def count_omitted(limit: int, **totals: int) -> dict[str, int]:

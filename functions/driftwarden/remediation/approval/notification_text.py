@@ -68,11 +68,11 @@ def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[s
     for section in (name for name in payload if name in ("resources", "removals")):
         for entry in payload[section]:
             yield from _render_entry(entry, compact=compact)
-        yield from _render_omitted_by_kind(payload, section)
+        yield from _render_omitted(payload, section, "the plan")
     for entry in payload["refused"]:
         yield f"NOT REVERTED: {entry['logicalId']} ({entry['type']}), {entry['kind']}: {entry['reason']}"
         yield from (f"    {finding}" for finding in entry["findings"])
-    yield from _render_omitted_by_kind(payload, "refused")
+    yield from _render_omitted(payload, "refused", "the plan")
 
 
 def render_outcome_text(payload: dict[str, Any]) -> str:
@@ -257,13 +257,6 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
         yield f"To request it again, open {again['console']}"
         yield f"and start it with: {json.dumps(again['input'])}"
     yield f"Audit record: {payload['outcome']['console']}"
-
-
-def _render_omitted_by_kind(payload: dict[str, Any], name: str) -> Iterator[str]:
-    kinds = payload["hidden"].get(name)
-    if kinds:
-        counts = ", ".join(f"{number:,} {kind}" for kind, number in kinds.items())
-        yield f"  ... and {payload['omitted'][name]:,} more ({counts}); see the plan."
 
 
 def _render_omitted(payload: dict[str, Any], name: str, document_name: str) -> Iterator[str]:

@@ -45,7 +45,9 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
         yield f"Requested by: {actor} (self-reported), {request.requested_at}"
         yield f"Reason: {escape_controls(request.reason)}"
         yield f"Deadline: {request.expires_at or 'unknown'}"
-    yield from render_plan({**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}})
+    yield from render_plan(
+        {**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}, "omitted": {}}
+    )
     yield from ("", *_render_run(record))
 
 

@@ -187,22 +187,6 @@ class TestApprovalNotification:
         assert payload["resources"][0]["logicalId"] == plan.plan.resources[0].logical_id
         assert count_hidden_warnings(notification) == 0
 
-    @pytest.mark.slow
-    def test_omitted_items_are_counted_by_kind(
-        self, approval: Make, content: Make, links: NotificationLinks
-    ) -> None:
-        long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
-        kinds = ["AWS::SQS::Queue", "AWS::SNS::Topic"]
-        resources = [make_resource(f"R{n}", changes=long, type=kinds[n % 2]) for n in range(400)]
-        refused = [make_refusal(f"X{n}", reason="r" * 900) for n in range(400)]
-        plan = build_plan_document(content(resources=resources, refused=refused), now=NOW)
-        notification = build_approval_notification(approval(), plan, links, {})
-        payload = json.loads(notification.json)
-        assert sum(payload["hidden"]["resources"].values()) == 400 - len(payload["resources"])
-        assert set(payload["hidden"]["resources"]) == set(kinds)
-        assert payload["hidden"]["refused"] == {"deleted": 400 - len(payload["refused"])}
-        assert "AWS::SNS::Topic)" in notification.text
-
     def test_excess_warnings_are_counted(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
