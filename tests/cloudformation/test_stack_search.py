@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 from unittest.mock import Mock
 
@@ -12,8 +13,11 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketError
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.client import ApprovalClient
-from tests.cloudformation.conftest import QUEUE, REGION, Account
+from driftwarden.reports.history.model import SCAN_FAILURE_ID
+from tests.cloudformation.conftest import QUEUE, REGION, SHOP, Account
 from tests.support.cli import CliResult
 from tests.support.cloudformation import NESTED, FakeCloudFormation, FakeStack
 
@@ -245,6 +249,17 @@ class TestExplainStoredFinding:
             "--accept",
         ):
             assert text in result.out
+
+    def test_failed_scan_is_explained_by_its_id(
+        self, account: Account, finding: str, run_scanner: Callable[[], list[Any]]
+    ) -> None:
+        account.cfn.errors["GetTemplate"] = "AccessDenied"
+        with suppress(Exception):
+            run_scanner()
+        failure = compute_finding_id(StackId.from_ref(SHOP, "123456789012"), SCAN_FAILURE_ID, "")
+        result = account.run("explain", failure)
+        assert (result.status, "Allow the caller cloudformation:GetTemplate" in result.out) == (0, True)
+        assert "no difference" not in result.out
 
     def test_ended_finding_shows_its_history(
         self, account: Account, finding: str, run_scanner: Callable[[], list[Any]]

@@ -95,7 +95,7 @@ def test_replaced_secret_is_masked_in_every_output(
         *(("drift", STACK, "--format", name) for name in ("text", "json", *FORMATS)),
         ("drift", STACK, "--revert", "--remove-undeclared", "--dry-run"),
         ("drift", STACK, "--why", "Worker"),
-        ("explain", STACK, "Worker"),
+        ("explain", STACK, "Worker", "--verbose"),
         ("read", STACK, "Worker"),
         ("predeploy", str(template), STACK, "--format", "markdown"),
     ]

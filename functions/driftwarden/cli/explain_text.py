@@ -8,12 +8,14 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.compare.explain import Verdict
+from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Outcome
+from driftwarden.core.model import Outcome, StackRef
 from driftwarden.reports.display import format_resource, sort_findings
+from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from driftwarden.reports.history.text import format_finding_status
 from driftwarden.reports.next_steps import NextStep, StackCommands
@@ -49,6 +51,7 @@ class ResourceDetails:
     history: FindingHistory | None = None
     lookup: LookupResult | None = None
     report_url: str = ""
+    scanner: ScannerInfo | None = None
 
     @property
     def tracked(self) -> list[TrackedFinding]:
@@ -74,9 +77,7 @@ def format_explanation(
         yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
     steps = _list_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
-    yield from _format_section(
-        "IGNORE RULES", _format_rules(report.ref.name, [f for f in findings if f.path])
-    )
+    yield from _format_section("IGNORE RULES", _format_rules(report.ref, [f for f in findings if f.path]))
 
 
 def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:
@@ -108,7 +109,8 @@ def _format_drift(details: ResourceDetails) -> Iterator[StyledLine]:
     yield from lines[1:]
     if not lines:
         yield StyledLine("  no drift: all comparable properties have their expected values", "good")
-    if is_finding_id(name := details.finding_id) and all(item.id != name for item in report.findings):
+    name = details.finding_id
+    if resource and is_finding_id(name) and all(item.id != name for item in report.findings):
         yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
 
 
@@ -127,6 +129,11 @@ def _list_next_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[NextStep]:
     yield from commands.iter_remediation_steps(findings)
+    if findings:
+        yield NextStep("Deploying the same template does not undo a change")
+    if findings and details.scanner and details.scanner.target:
+        command = format_cli_command(commands.deployment, "scan", details.scanner.target)
+        yield NextStep("To confirm the result now", command)
     for resource in details.report.resources:
         if resource.cause is not None:
             reason = resource.reason.rstrip(".") or "scan again"
@@ -148,10 +155,10 @@ def _explain_clean_result(details: ResourceDetails) -> str:
     return "No action is needed"
 
 
-def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
+def _format_rules(ref: StackRef, findings: Sequence[Finding]) -> Iterator[str]:
     if findings:
-        yield "# If another tool makes a change, add its rule to ignore.toml (docs/exceptions.md)."
+        yield f"# If another tool makes a change, add its rule to {SOURCE_ADVICE[ref.source].rules_file}."
     for finding in findings[:_MAX_RULES]:
-        yield from format_ignore_rule(stack, finding)
+        yield from format_ignore_rule(ref.name, finding)
     if omitted := findings[_MAX_RULES:]:
         yield f"# {len(omitted):,} more findings; use * in a path to match many."

@@ -24,7 +24,7 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
         "--dry-run", "--yes",
     ),
     "Storage": ("--deployment", "--state-bucket", "--state-prefix", "--control-bucket", "--reports-bucket"),
-    "AWS access": ("--profile", "--role-arn", "--region"),
+    "AWS access": ("--profile", "--role-arn"),
 }  # fmt: skip
 REPLACEMENTS: Final[Mapping[str, str]] = {
     **dict.fromkeys(

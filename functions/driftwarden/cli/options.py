@@ -3,29 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import click
 from click.core import ParameterSource
 
-from driftwarden.aws.clients import Clients, build_session_name
+from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.cli.source_selection import locate_control_bucket
 from driftwarden.cli.stack_search import ALL_REGIONS
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.reports.formats import FORMATS
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets import Redactor
-
-if TYPE_CHECKING:
-    from driftwarden.cli.commands.accounts import FleetContext
-
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -108,7 +102,7 @@ connection_options = _combine_options(
     click.option("--state-prefix", default="cdkd", show_default=True, help="Key prefix of the state."),
     click.option("--profile", help="AWS profile."),
     click.option("--role-arn", envvar="CDKD_ROLE_ARN", help="IAM role to assume first."),
-    click.option("--region", help="Deprecated; set AWS_REGION instead."),
+    click.option("--region", hidden=True),
     click.option("--verbose", is_flag=True, help="List each gap with its reason, and print debug lines."),
 )
 
@@ -187,37 +181,6 @@ remediation_options = _combine_options(
     ),
     click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation."),
 )
-
-
-def load_fleet(file: Path, options: Mapping[str, Any], session: CommandSession) -> FleetContext:
-    """Load a fleet file. Sources without a profile or role use those from the command line."""
-    from driftwarden.cli.commands.accounts import FleetContext
-    from driftwarden.fleet.organization import list_member_roles
-    from driftwarden.fleet.sources import StateSource, read_sources
-
-    sources = read_sources(file, partial(list_member_roles, session.clients))
-    control_bucket, control_clients = None, None
-    if any(source.kind == SourceKind.CLOUDFORMATION for source in sources):
-        control_bucket, control_clients = locate_control_bucket(session.clients, options, session.out)
-
-    def create_source_session(source: StateSource) -> CommandSession:
-        clients = Clients(
-            region=options["region"],
-            profile=source.profile or options["profile"],
-            role_arn=source.role_arn or options["role_arn"],
-            session_name=build_session_name("scan", source.fleet or "fleet"),
-        )
-        store = open_source(
-            source.kind,
-            clients,
-            state_bucket=source.state_bucket,
-            state_prefix=source.state_prefix,
-            control_bucket=control_bucket,
-            control_clients=control_clients,
-        )
-        return CommandSession(store=store, clients=clients, redactor=session.redactor, out=session.out)
-
-    return FleetContext(sources=sources, session=session, create_session=create_source_session)
 
 
 def create_session(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> CommandSession:

@@ -1,32 +1,28 @@
-"""Commands that list and scan stacks across all state sources of a fleet."""
+"""Lists the stacks in all state sources of a fleet file, for `drift --fleet`."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
+from driftwarden.aws.clients import Clients, build_session_name
 from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.source_selection import locate_control_bucket
 from driftwarden.core.errors import DriftwardenError, StateNotFound
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.listing import list_source_stacks
-from driftwarden.fleet.sources import StateSource, find_unmatched_patterns
+from driftwarden.fleet.organization import list_member_roles
+from driftwarden.fleet.sources import StateSource, find_unmatched_patterns, read_sources
 from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.sources import open_source
 from driftwarden.state.selection import suggest_names
 
 _MAX_CONCURRENT_LISTINGS: Final = 16
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class FleetContext:
-    """A fleet's state sources, the session used for output, and a factory for per-source sessions."""
-
-    sources: Sequence[StateSource]
-    session: CommandSession
-    create_session: Callable[[StateSource], CommandSession]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,25 +53,45 @@ class SourceListing:
         return format_s3_uri(self.session.store.control.bucket.name, self.source.state_prefix)
 
 
-def list_sources(fleet: FleetContext) -> list[SourceListing]:
-    """List all state sources concurrently, recording failures in the results instead of raising."""
+def list_sources(session: CommandSession, options: Mapping[str, Any]) -> list[SourceListing]:
+    """List the sources of the fleet file concurrently, recording failures in the results instead of raising.
+
+    Sources without a profile or role use those from the command line.
+    """
+    sources = read_sources(options["fleet_file"], partial(list_member_roles, session.clients))
+    control_bucket, control_clients = None, None
+    if any(source.kind == SourceKind.CLOUDFORMATION for source in sources):
+        control_bucket, control_clients = locate_control_bucket(session.clients, options, session.out)
 
     def list_source(source: StateSource) -> SourceListing:
+        clients = Clients(
+            region=options["region"],
+            profile=source.profile or options["profile"],
+            role_arn=source.role_arn or options["role_arn"],
+            session_name=build_session_name("scan", source.fleet or "fleet"),
+        )
         try:
-            session = fleet.create_session(source)
-            found = list_source_stacks(source, session.clients)
+            store = open_source(
+                source.kind,
+                clients,
+                state_bucket=source.state_bucket,
+                state_prefix=source.state_prefix,
+                control_bucket=control_bucket,
+                control_clients=control_clients,
+            )
+            found = list_source_stacks(source, clients)
         except DriftwardenError as error:
-            return SourceListing(source=source, session=fleet.session, error=str(error))
+            return SourceListing(source=source, session=session, error=str(error))
         return SourceListing(
             source=source,
-            session=session,
+            session=replace(session, store=store, clients=clients, limits=RateLimiter()),
             names=frozenset(ref.name for ref in found.refs),
             refs=tuple(filter(source.includes, found.refs)),
             gaps=found.errors,
         )
 
     with ThreadPoolExecutor(_MAX_CONCURRENT_LISTINGS) as pool:
-        return list(pool.map(list_source, fleet.sources))
+        return list(pool.map(list_source, sources))
 
 
 def find_listing_errors(listings: Sequence[SourceListing]) -> Iterator[str]:
@@ -97,11 +113,9 @@ def _find_duplicate_stacks(listings: Sequence[SourceListing]) -> Iterator[str]:
             other = first.setdefault(stack, listing)
             if stack.source == SourceKind.CDKD and other.state_uri != listing.state_uri:
                 yield (
-                    f"Stack {format_untrusted(stack.name)} ({stack.region}, "
-                    f"account {stack.account}) is recorded in "
-                    f"{other.state_uri} and in {listing.state_uri}: only the first is scanned. "
-                    f"Omit the wrong one "
-                    "with `exclude`."
+                    f"Stack {format_untrusted(stack.name)} ({stack.region}, account {stack.account}) is "
+                    f"recorded in {other.state_uri} and in {listing.state_uri}: only the first is scanned. "
+                    "Omit the wrong one with `exclude`."
                 )
 
 

@@ -16,7 +16,7 @@ from driftwarden.cli.commands.session import (
     load_ignore_rules,
     scan_for_findings,
 )
-from driftwarden.cli.options import list_scan_arguments, load_fleet
+from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.stack_search import SOURCE_NAMES, StackSearch, identifies_stack
 from driftwarden.core.construct_paths import find_selector, is_construct_path
 from driftwarden.core.errors import UsageError
@@ -138,7 +138,7 @@ def _detect_in_fleet(
     """Scan every source of a fleet file. An unreadable source fails the run, after the others are scanned."""
     from driftwarden.cli.commands.accounts import find_listing_errors, list_sources, select_fleet_stacks
 
-    listings = list_sources(load_fleet(options["fleet_file"], options, session))
+    listings = list_sources(session, options)
     errors = list(find_listing_errors(listings))
     for error in errors:
         session.out.warn(error)

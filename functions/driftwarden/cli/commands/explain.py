@@ -24,7 +24,7 @@ from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingHistory
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.next_steps import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import HISTORIES, build_report_key
@@ -74,7 +74,7 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
     stored = _load_scanner_data(session, bucket if needs_history else None, stack, name)
     settings = add_snapshots(hub, ScanSettings(undeclared="drift", strict=True), bucket)
     try:
-        source = _open_stack(session, stack, stored.report, options)
+        source = _open_stack(session, stack, stored, options)
         settings = replace(settings, ignore=() if session.out.json else load_ignore_rules(source, None))
         logical_id = stored.logical_id or name
         if is_finding_id(logical_id):
@@ -91,7 +91,7 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
     details = replace(details, finding_id=name, history=stored.history)
     if bucket and (report := stored.report):
         key = build_report_key(stack, report.finished_at, report.scan_id)
-        details = replace(details, report_url=bucket.get_url(key))
+        details = replace(details, report_url=bucket.get_url(key), scanner=report.scanner)
     session.out.print_lines(format_explanation(details, commands, verbose=options["verbose"]))
     return 0
 
@@ -141,12 +141,15 @@ def _load_scanner_data(
 
 
 def _open_stack(
-    session: CommandSession, stack: StackId, report: ScanReport | None, options: Mapping[str, Any]
+    session: CommandSession, stack: StackId, stored: _ScannerData, options: Mapping[str, Any]
 ) -> CommandSession:
     """Return the session of a stack's source. For an id, cdkd's state is where the scanner read it."""
+    if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
+        raise UsageError("The finding is about a scan, not about a resource.")
     if stack.account != session.clients.account_id:
         advice = SOURCE_ADVICE[stack.source].other_account.format(account=stack.account)
         raise ConfigurationError(f"To read the stack, or to use `drift` on it, {advice}.")
+    report = stored.report
     if report and report.state and report.state.bucket and is_finding_id(options["target"]):
         prefix = report.state.key.rpartition(f"/{stack.name}/")[0]
         options = {**options, "state_bucket": report.state.bucket, "state_prefix": prefix}
