@@ -6,13 +6,11 @@ import json
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.scan.change_events.queue import postpone_scan
 from runtime.function import ScannerEnvironment, logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
-from runtime.scan_event import is_scheduled_request
-from scan_stack.partial import MAX_POSTPONEMENTS
+from runtime.scan_event import is_scheduled_request, parse_event
+from scan_stack.partial import MAX_POSTPONEMENTS, postpone
 from scan_stack.run import Invocation, run
 
 if TYPE_CHECKING:
@@ -45,16 +43,15 @@ def _scan_message(
 ) -> dict[str, Any]:
     """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
     (record,) = batch["Records"]
-    event = json.loads(record["body"])
+    raw = json.loads(record["body"])
     try:
-        return run(event, invocation, environment)
+        return run(raw, invocation, environment)
     except DriftwardenError as error:
-        if (attempt := event["postponed"]) < MAX_POSTPONEMENTS:
-            retry = event | {"postponed": attempt + 1}
-            postpone_scan(get_default_clients(), event["connections"]["changesQueue"], retry, attempt)
+        if (event := parse_event(raw, environment)).postponed < MAX_POSTPONEMENTS:
+            postpone(event, event.touched, raw["connections"]["changesQueue"])
         elif isinstance(error, PublishError):
             raise  # Other failures are in the finding history, so the fleet's next run scans the stack.
-        return {"stack": event["stack"], "region": event["region"], "failed": type(error).__name__}
+        return {"stack": event.stack, "region": event.region, "failed": type(error).__name__}
 
 
 def _parse_context(context: LambdaContext) -> Invocation:

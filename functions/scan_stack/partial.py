@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
-from runtime.scan_event import ScanEvent
+from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan
+from runtime.scan_event import ResourceWriteEntry, ScanEvent
 
 MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
 """After this many postponements, the scan runs even during a deployment."""
@@ -21,6 +23,13 @@ class SkippedScan:
 
     reason: str
     retry_later: bool = False
+
+
+def postpone(event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str) -> None:
+    """Queue a later scan of the written resources. Raises `PublishError` if that fails."""
+    retry = event.model_copy(update={"touched": writes, "postponed": event.postponed + 1})
+    request = retry.model_dump(mode="json", by_alias=True, exclude_none=True)
+    postpone_scan(get_default_clients(), queue, request, event.postponed)
 
 
 def postpone_if_deploying(event: ScanEvent, deploying: str) -> SkippedScan | None:

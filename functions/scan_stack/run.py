@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -22,7 +22,7 @@ from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan
+from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.live_values import LiveValueReader
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.function import (
@@ -43,7 +43,7 @@ from runtime.scan_event import (
 )
 from scan_stack import pipeline
 from scan_stack.nested import forget_nested_stack, scan_with_nested
-from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan
+from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan, postpone
 from scan_stack.response import build_response
 from scan_stack.session import create_security_hub_clients
 from scan_stack.sinks import build_dispatcher
@@ -189,17 +189,8 @@ class ScanRunner:
         event = parse_event(raw, self._environment) if skipped.retry_later else None
         if event is None or event.postponed >= MAX_POSTPONEMENTS or self._environment.changes_queue is None:
             return response
-        self._postpone(event, event.touched, self._environment.changes_queue)
+        postpone(event, event.touched, self._environment.changes_queue)
         return response | {"postponed": event.postponed + 1}
-
-    def _postpone(self, event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str) -> None:
-        retry_event = event.model_copy(update={"touched": writes, "postponed": event.postponed + 1})
-        postpone_scan(
-            self._clients,
-            queue,
-            retry_event.model_dump(mode="json", by_alias=True, exclude_none=True),
-            event.postponed,
-        )
 
     def _schedule_rescan(self, raw: object, deferred_ids: Iterable[str]) -> None:
         """Queue a rescan of deferred findings. Without a queue, the next scheduled scan covers them."""
@@ -212,7 +203,7 @@ class ScanRunner:
             return
         try:
             if (event := parse_event(raw, self._environment)).postponed < MAX_POSTPONEMENTS:
-                self._postpone(event, writes, queue)
+                postpone(event, writes, queue)
         except PublishError as error:
             logger.warning("%s", error)
 

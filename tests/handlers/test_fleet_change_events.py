@@ -38,7 +38,7 @@ class EventFleet(FleetHarness):
         }
         self.started = datetime(2026, 3, 1, tzinfo=UTC)
         clock = type("Clock", (datetime,), {"now": lambda _: self.started})
-        for module in ("scan_stack.run", "coordinate_fleet.schedule"):
+        for module in ("scan_stack.run", "coordinate_fleet.schedule", "coordinate_fleet.summary"):
             monkeypatch.setattr(f"{module}.datetime", clock)
         harness.sqs.create_queue(QueueName="changes")
         harness.sqs.create_queue(QueueName="scans.fifo", Attributes={"FifoQueue": "true"})

@@ -17,7 +17,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor import run_checks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef
-from driftwarden.fleet.deployment import Deployment, StackScanTarget, find_deployment
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.fleet.inventory import FleetMember, StackInventory
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -331,3 +332,21 @@ def test_lists_unwatched_stacks_of_both_sources(run: CliRunner) -> None:
     create_stack("Shop")
     expected = f"WARN  stacks not watched: Preview ({REGION}) in cdkd, Shop ({REGION}) in cloudformation. Fix"
     assert expected in run("doctor").out
+
+
+@pytest.mark.parametrize(("problem", "status"), [("", "ok"), ("No trail logs write events.", "fail")])
+def test_fleet_stack_is_expected_daily_only_if_its_events_arrive(
+    run: CliRunner, problem: str, status: str
+) -> None:
+    deploy()
+    target = FleetScanTarget(name="all", arn="machine", interval_minutes=60)
+    create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
+    member = FleetMember(
+        account=ACCOUNT, region=REGION, stack="Cart", role_arn="", state_prefix="cdkd", event_problem=problem
+    )
+    inventory = StackInventory(fleet="all", members=[member])
+    ReportBucket(Clients(), "reports").put("fleets/all/inventory.json", inventory.to_json_bytes())
+    store_scan(ref=member.stack_id.ref, hours_ago=20)
+    checks = {check["check"]: check for check in run("doctor", "--json").reports["checks"]}
+    assert checks[f"last scan of Cart ({REGION})"]["status"] == status
+    assert ("No trail" in json.dumps(checks.get("change events of fleet all"))) is bool(problem)
