@@ -50,8 +50,8 @@ DELIVERY_SECONDS: Final = 30
 EVENTS_PER_DEPLOYMENT: Final = 30
 UNRELATED_EVENTS: Final = 20_000
 """Write events per day that concern no stack."""
-BATCHES: Final = 2 * 24 * 3600 // BATCH_WINDOW_SECONDS
-"""They keep both instances of the change event function busy all day."""
+BATCHES: Final = 5 * 24 * 3600 // BATCH_WINDOW_SECONDS
+"""They keep Lambda's five pollers of the queue busy all day."""
 FIXED_USD: Final = 3 + 2 * 3 + 12 * 0.3 + 8 * 0.1 + 0.55
 """The KMS key, two dashboards, the fleet's metrics, the alarms and the polling of two idle queues."""
 

@@ -49,10 +49,11 @@ def find_write_trail(clients: Clients, region: str) -> str:
         botocore.exceptions.ClientError: A request failed, and no other trail qualifies.
     """
     trails = clients.retrying_client("cloudtrail", region).describe_trails(includeShadowTrails=True)
-    errors = []
+    errors, is_global = [], region == get_event_region("AWS::IAM::Role", region)
     for trail in trails["trailList"]:
         try:
-            if _logs_write_events(clients, trail):
+            is_complete = not is_global or trail.get("IncludeGlobalServiceEvents", True)
+            if is_complete and _logs_write_events(clients, trail):
                 return str(trail["Name"])
         except AWS_ERRORS as error:
             errors.append(error)
@@ -65,6 +66,10 @@ def _logs_write_events(clients: Clients, trail: Mapping[str, Any]) -> bool:
     client = clients.retrying_client("cloudtrail", trail.get("HomeRegion"))
     if not client.get_trail_status(Name=trail["TrailARN"])["IsLogging"]:
         return False
+    # By default, a trail logs all management events. GetEventSelectors can fail for an organization's trail
+    # in a member account (cloud-custodian/cloud-custodian, pull request 6394).
+    if trail.get("IsOrganizationTrail") and trail.get("HasCustomEventSelectors") is False:
+        return True
     response = client.get_event_selectors(TrailName=trail["TrailARN"])
     for advanced in response.get("AdvancedEventSelectors", []):
         fields = {field["Field"]: field.get("Equals", []) for field in advanced["FieldSelectors"]}
