@@ -50,7 +50,7 @@ def scenario(synthesized: Callable[[Deployment], Path]) -> Iterator[Scenario]:
 
 def _run_drift(emulator: Emulator, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        ["driftwarden", "drift", *arguments],
+        ["driftwarden", "drift", "--source", "cdkd", *arguments],
         env=emulator.environment,
         capture_output=True,
         text=True,

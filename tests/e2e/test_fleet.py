@@ -77,7 +77,7 @@ def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scenario: S
 
 def test_fleet_verdicts_match_the_cli(scenario: Scenario) -> None:
     cli_result = subprocess.run(
-        ["driftwarden", "drift", "--all", "--json"],
+        ["driftwarden", "drift", "--all", "--source", "cdkd", "--json"],
         env=scenario.emulator.environment,
         capture_output=True,
         text=True,

@@ -8,12 +8,12 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.compare.explain import Verdict
-from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Outcome, StackRef
+from driftwarden.core.model import Outcome
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
@@ -77,7 +77,9 @@ def format_explanation(
         yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
     steps = _list_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
-    yield from _format_section("IGNORE RULES", _format_rules(report.ref, [f for f in findings if f.path]))
+    yield from _format_section(
+        "IGNORE RULES", _format_rules(report.ref.name, [f for f in findings if f.path])
+    )
 
 
 def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:
@@ -155,10 +157,10 @@ def _explain_clean_result(details: ResourceDetails) -> str:
     return "No action is needed"
 
 
-def _format_rules(ref: StackRef, findings: Sequence[Finding]) -> Iterator[str]:
+def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
     if findings:
-        yield f"# If another tool makes a change, add its rule to {SOURCE_ADVICE[ref.source].rules_file}."
+        yield "# If another tool makes a change, add its rule to ignore.toml (docs/exceptions.md)."
     for finding in findings[:_MAX_RULES]:
-        yield from format_ignore_rule(ref.name, finding)
+        yield from format_ignore_rule(stack, finding)
     if omitted := findings[_MAX_RULES:]:
         yield f"# {len(omitted):,} more findings; use * in a path to match many."

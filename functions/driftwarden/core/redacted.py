@@ -5,6 +5,7 @@ values to be `object`, because `Any` is assignable to every type. Only `secrets/
 documents create them; `tests/unit/test_architecture.py` lists the modules.
 """
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final, NewType, cast
 
 from driftwarden.core.model import ABSENT, Path
@@ -25,6 +26,11 @@ PrintedPath = NewType("PrintedPath", str)
 def mark_redacted(value: object) -> Redacted:
     """Return the value unchanged, as proof that its secrets were masked."""
     return cast("Redacted", value)
+
+
+def select_fields(value: Redacted, names: Iterable[str]) -> Redacted:
+    """Return some fields of a redacted object."""
+    return mark_redacted({name: cast("Any", value)[name] for name in names})
 
 
 def get_parent_path(path: RedactedPath) -> RedactedPath:

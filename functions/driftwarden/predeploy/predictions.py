@@ -11,7 +11,7 @@ from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, mark_redacted
+from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, select_fields
 from driftwarden.predeploy.report import Prediction, Verdict
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
@@ -107,13 +107,13 @@ def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str
         return f"declare it. AWS describes it{note} as", finding.live
     declared_by, live = types[0], finding.live
     schema = get_schema(declared_by.resource_type)
-    fields = live if isinstance(live, Mapping) else {}
+    fields = list(map(str, live)) if isinstance(live, Mapping) else []
     read_only = {path[0] for path in schema.read_only if len(path) == 1} if schema else set()
     writable = (
         {k: schema.root.get_field(k) for k in schema.root.properties if k not in read_only} if schema else {}
     )
     parent = declared_by.parent.partition(".")[0]
-    values = {name: value for name, value in fields.items() if name in writable and name != parent}
+    values = [name for name in fields if name in writable and name != parent]
     missing = [name for name, shape in writable.items() if shape.required and name not in (*values, parent)]
     others = [name for name in fields if name not in writable and name not in read_only]
     sentences = [f"declare it as {declared_by.resource_type}"]
@@ -122,4 +122,4 @@ def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str
     if not values:
         return ". ".join([*sentences, f"AWS describes it{note} as"]), live
     sentences += [f"Check whether the live {', '.join(others)} need a property"] if others else []
-    return ". ".join([*sentences, f"Use these properties{note}"]), mark_redacted(values)
+    return ". ".join([*sentences, f"Use these properties{note}"]), select_fields(live, values)
