@@ -38,6 +38,10 @@ def main() -> None:
         walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
         _revert_whole_stack(walkthrough)
         _revert_one_finding(walkthrough)
+        progress.print_step("Read what happened in the event log")
+        progress.print_detail(log := walkthrough.run_cli("history", ORDERS))
+        if not all(event in log for event in ("opened", "requested", "approved", "reverted", "ended")):
+            raise CheckFailed("The event log lacks a step of the revert.")
     print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
 
 

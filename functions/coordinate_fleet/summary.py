@@ -21,11 +21,11 @@ from driftwarden.fleet.collect import (
     StoredResults,
     find_unwatched_accounts,
     find_unwatched_buckets,
-    load_summary,
 )
 from driftwarden.fleet.inventory import FleetMember, MemberAccounts
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
+    FleetReport,
     StackRow,
     UnreadableSource,
     UnwatchedItem,
@@ -52,7 +52,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     stored = bucket.get(build_run_key(name, event.run, "skipped.json")) if event.watches_events else None
     skipped = frozenset(json.loads(stored[0]) if stored else ())
     key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
-    cached = previous.stacks if (previous := load_summary(bucket, key)) else ()
+    cached = previous.stacks if (previous := bucket.load(key, FleetReport)) else ()
     rows = StoredResults(bucket).collect_rows(members, cached, now, environment.reminders)
     started = format_timestamp(parse_timestamp(event.started))
     rows = list(map(partial(_complete_row, started, skipped), rows, members.values()))
@@ -66,6 +66,8 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         ],
         unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
     )
+    # Version 0.2.0 stored daily trends, which must not be kept as unknown fields.
+    previous = None if previous and "dailyCounts" in (previous.model_extra or ()) else previous
     bucket.put(key, report.keep_unknown_fields(previous).to_json_bytes())
     bucket.put(
         build_fleet_key(name, "latest.html"),

@@ -121,7 +121,7 @@ class ScannerEnvironment(FunctionEnvironment):
     metrics: MetricScope = Field(alias="METRICS", default="stack")
     heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
 
-    def describe_scanner(self, *, ignores_undeclared: bool = False, has_events: bool = False) -> ScannerInfo:
+    def describe_scanner(self, undeclared: str = "", *, has_events: bool = False) -> ScannerInfo:
         """Return the details that the commands in alerts and reports need."""
         region, account = self.alerts_topic_arn.split(":")[3:5]
         return ScannerInfo(
@@ -130,7 +130,7 @@ class ScannerEnvironment(FunctionEnvironment):
             region=region,
             target=self.scan_target,
             has_gate=self.has_gate,
-            ignores_undeclared=ignores_undeclared,
+            ignores_undeclared=undeclared == "ignore",
             # With change events, a fleet scans a stack fully only once a day.
             interval_minutes=max(self.scan_interval_minutes, 24 * 60 if has_events else 0),
         )

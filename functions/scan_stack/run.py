@@ -210,9 +210,7 @@ class ScanRunner:
     def _run_scan(self, raw: object) -> ScanReport | SkippedScan:
         try:
             event = parse_event(raw, self._environment)
-            scanner = self._environment.describe_scanner(
-                ignores_undeclared=event.undeclared == "ignore", has_events=event.has_events
-            )
+            scanner = self._environment.describe_scanner(event.undeclared, has_events=event.has_events)
             self._scan = replace(self._scan, scanned_resources=event.selected_ids, scanner=scanner)
             self._publisher.owner = None if event.owner_tag else event.owner
             self._digest = event.digest

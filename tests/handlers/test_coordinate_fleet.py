@@ -410,6 +410,14 @@ class TestDigest:
             [payload, *map(harness.body, harness.stored()), harness.log(), harness.printed()]
         )
 
+    def test_summary_reads_no_stack_that_is_unchanged(
+        self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        fleet.run()
+        fleet.run_step("summarize")
+        monkeypatch.setattr("driftwarden.reports.history.store.get_versioned", _fail_publish)
+        assert fleet.run_step("summarize")["totals"]["notScanned"] == 0
+
     def test_failed_digest_is_sent_on_retry(self, fleet: FleetHarness) -> None:
         with pytest.MonkeyPatch.context() as patched:
             patched.setattr("coordinate_fleet.digest.publish_to_owner", _fail_publish)

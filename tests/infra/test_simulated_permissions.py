@@ -407,3 +407,24 @@ def test_only_scanners_use_the_ownership_index(assembly: Path, role: str) -> Non
     actions, index = ["s3:GetObject", "s3:PutObject"], arn(f"s3:own-resource/ownership/{ACCOUNT}/1.jsonl")
     denied = SimulatedRole(assembly, role).list_denied(Request(action, index) for action in actions)
     assert denied == (actions if role.startswith("Gate") else [])
+
+
+@pytest.mark.parametrize(
+    ("role", "allowed"),
+    [
+        ("ScanConfigured", {"own", "nested"}),
+        ("Scanner", {"own", "nested", "other"}),
+        ("GateRequester", {"gate"}),
+    ],
+)
+def test_each_role_writes_only_its_own_events(assembly: Path, role: str, allowed: set[str]) -> None:
+    stack = f"{ACCOUNT}/us-gov-east-1/Configured"
+    folders = {
+        "own": f"scan/2026-01-31/{stack}",
+        "nested": f"scan/2026-01-31/{stack}~Child",
+        "other": f"scan/2026-01-31/{ACCOUNT}/{REGION}/Other/{stack}",
+        "gate": f"gate/2026-01-31/{stack}",
+    }
+    requests = (Request("s3:PutObject", arn(f"s3:own-resource/events/{f}/1.jsonl")) for f in folders.values())
+    decisions = zip(folders, SimulatedRole(assembly, role).decide(*requests), strict=True)
+    assert {name for name, decision in decisions if decision == ALLOWED} == allowed

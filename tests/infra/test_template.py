@@ -96,14 +96,28 @@ def test_latest_report_never_expires(example: SynthesizedApp) -> None:
     rules = find_by_prefix(example.find_resources("AWS::S3::Bucket"), "ReportsBucket")[
         "LifecycleConfiguration"
     ]["Rules"]
-    assert [r.get("Prefix") for r in rules if "ExpirationInDays" in r] == ["reports/", "pages/", "runs/"]
+    assert [r.get("Prefix") for r in rules if "ExpirationInDays" in r] == [
+        "reports/",
+        "pages/",
+        "events/",
+        "runs/",
+    ]
 
 
 @pytest.mark.parametrize("kind", ["AWS::S3::BucketPolicy", "AWS::SNS::TopicPolicy", "AWS::SQS::QueuePolicy"])
 def test_tls_is_required(example: SynthesizedApp, kind: str) -> None:
     for policy in example.find_resources(kind).values():
         denied = [s for s in policy["PolicyDocument"]["Statement"] if s["Effect"] == "Deny"]
-        assert {"Bool": {"aws:SecureTransport": "false"}} in [s["Condition"] for s in denied]
+        assert {"Bool": {"aws:SecureTransport": "false"}} in [s.get("Condition") for s in denied]
+
+
+def test_events_cannot_be_overwritten_or_deleted(example: SynthesizedApp) -> None:
+    policy = find_by_prefix(example.find_resources("AWS::S3::BucketPolicy"), "ReportsBucket")
+    statements = {s.get("Sid"): s for s in policy["PolicyDocument"]["Statement"]}
+    overwrites, deletes = statements["DenyEventOverwrites"], statements["DenyEventDeletes"]
+    assert overwrites["Condition"]["Null"] == {"s3:if-none-match": "true"}
+    assert (deletes["Action"], deletes.get("Condition")) == ("s3:DeleteObject*", None)
+    assert all(s["Principal"] == {"AWS": "*"} and "/events/*" in str(s) for s in (overwrites, deletes))
 
 
 def test_the_key_rotates_and_encrypts_topic_and_queue(example: SynthesizedApp) -> None:

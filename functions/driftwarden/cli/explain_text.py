@@ -17,7 +17,6 @@ from driftwarden.core.model import Outcome
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
-from driftwarden.reports.history.text import format_finding_status
 from driftwarden.reports.next_steps import NextStep, StackCommands
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.text import format_report
@@ -68,7 +67,7 @@ def format_explanation(
     yield from _format_drift(details)
     yield from _format_section("WHO", _format_authors(details))
     if details.history is not None:
-        lines = [f"{f.path or '(the resource)'}: {format_finding_status(f)}" for f in details.tracked]
+        lines = [f"{f.path or '(the resource)'}: {_format_status(f)}" for f in details.tracked]
         yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
     if verbose:
         yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
@@ -164,3 +163,15 @@ def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
         yield from format_ignore_rule(stack, finding)
     if omitted := findings[_MAX_RULES:]:
         yield f"# {len(omitted):,} more findings; use * in a path to match many."
+
+
+def _format_status(finding: TrackedFinding) -> str:
+    """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
+    alerted = f"last alerted {finding.last_alerted}" if finding.last_alerted else "not alerted yet"
+    flapping = ", flapping" if finding.is_flapping else ""
+    times = f"seen {finding.count:,} time{'' if finding.count == 1 else 's'}"
+    text = (
+        f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
+        f"{times}, {alerted}{flapping}"
+    )
+    return escape_controls(f"{text}; {finding.end_reason}" if finding.end_reason else text)

@@ -19,7 +19,6 @@ from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
-from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import (
     FleetReport,
@@ -126,24 +125,10 @@ class StoredResults:
         return history if history.last_scan else history.model_copy(update=missing)
 
 
-def load_summary(reports: ReportBucket, key: str) -> FleetReport | None:
-    """Load a fleet's stored report, or return None if it is missing or corrupt.
-
-    Raises:
-        PublishError: s3:GetObject failed, or the report has a newer version.
-    """
-    stored = reports.get(key)
-    try:
-        return FleetReport.parse(stored[0]) if stored else None
-    except InvalidObjectError as error:
-        error.raise_if_newer(reports.name, key)
-        return None
-
-
 def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
     """Load the stored report of each fleet, by its key. Raises `PublishError` if S3 fails."""
     keys = (entry["Key"] for entry in reports.list_objects(FLEETS) if entry["Key"].endswith("/latest.json"))
-    return {key: summary for key in keys if (summary := load_summary(reports, key))}
+    return {key: summary for key in keys if (summary := reports.load(key, FleetReport))}
 
 
 def _check_age(row: StackRow, now: datetime) -> StackRow:

@@ -17,7 +17,6 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.deployment_outputs import REPORTS_OUTPUT, is_standalone_stack
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackId, StackRef
-from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
@@ -69,13 +68,7 @@ class FleetScanTarget(ScanTarget):
         Raises:
             UnsupportedVersion: A newer release wrote it.
         """
-        key = build_fleet_key(self.name, "inventory.json")
-        stored = bucket.get(key)
-        try:
-            return StackInventory.parse(stored[0]) if stored else None
-        except InvalidObjectError as error:
-            error.raise_if_newer(bucket.name, key)
-            return None
+        return bucket.load(build_fleet_key(self.name, "inventory.json"), StackInventory)
 
 
 T = TypeVar("T", bound=ScanTarget)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_age
@@ -28,7 +29,6 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
     from driftwarden.reports.html_page import render_page
 
     shown = report.stacks[:MAX_ROWS]
-    days = list(report.daily_counts)
     omitted = report.stacks[MAX_ROWS:]
     findings, suppressed = report.list_findings(), report.list_findings(suppressed=True)
     build_context = partial(_build_finding_context, report.generated_at, get_url)
@@ -46,11 +46,9 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
         suppressed_count=len(suppressed),
         unwatched_scope=escape_controls(report.unwatched_scope),
         stacks=[
-            _build_row_context(row, days) | {"url": row.report_key and get_url(row.report_key)}
-            for row in shown
+            _build_row_context(row) | {"url": row.report_key and get_url(row.report_key)} for row in shown
         ],
-        destroyed=[_build_row_context(row, days) for row in report.destroyed[:MAX_ROWS]],
-        chart=_build_chart(report.daily_counts),
+        destroyed=[_build_row_context(row) for row in report.destroyed[:MAX_ROWS]],
         omitted=len(omitted),
         omitted_with_findings=sum(row.level is not None for row in omitted),
         unreadable=[
@@ -66,24 +64,22 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
 def _build_finding_context(
     now: str, get_url: Callable[[str], str], row: StackRow, finding: FindingRow
 ) -> dict[str, str]:
-    can_request = row.gate and finding.revertible and not (finding.request or finding.suppression)
+    can_request = row.has_gate and finding.revertible and not (finding.request or finding.suppression)
     context = finding.model_dump(mode="json", exclude={"revertible"}) | {
         "status": finding.status,
-        "location": finding.location,
         "age": format_age(finding.first_seen, now),
         "stack": row.stack,
         "region": row.region,
         "account": row.account,
         "owner": row.owner,
         "url": row.report_key and get_url(row.report_key),
-        "revert": format_revert_request(row.gate, finding.id) if can_request else "",
+        "explain": format_cli_command(row.deployment, "explain", finding.id),
+        "revert": format_revert_request(row.deployment, finding.id) if can_request else "",
     }
     return {name: escape_controls(value) for name, value in context.items() if isinstance(value, str)}
 
 
-def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
-    trend = [row.days.get(day, "") for day in days]
-    scanned = [f"{day}: {level}" for day, level in zip(days, trend, strict=True) if level]
+def _build_row_context(row: StackRow) -> dict[str, Any]:
     return {
         "anchor": f"s-{compute_finding_key(row.stack_id)}",
         "level": row.level.value if row.level else GOOD,
@@ -99,23 +95,7 @@ def _build_row_context(row: StackRow, days: list[str]) -> dict[str, Any]:
         "since": row.oldest_finding,
         "scanned": row.scanned_at,
         "coverage": _format_coverage(row.checked, row.resources),
-        "trend": [level if level in LEVELS else "none" for level in trend],
-        "trend_text": "Highest severity by day: " + ("; ".join(scanned) or "no scan"),
     }
-
-
-def _build_chart(daily_counts: Mapping[str, Mapping[SeverityLevel, int]]) -> dict[str, Any]:
-    """Lay out one stacked bar per day, critical at the bottom. The SVG's units are days and findings."""
-    peak = max((sum(counts.values()) for counts in daily_counts.values()), default=0)
-    days = []
-    for x, (date, counts) in enumerate(daily_counts.items()):
-        y, segments = peak, []
-        for level in SeverityLevel:
-            if height := counts.get(level):
-                y -= height
-                segments.append((level.value, y, height))
-        days.append({"x": x, "date": date, "segments": segments, "counts": _format_counts(counts)})
-    return {"peak": peak, "days": days, "levels": [level.value for level in SeverityLevel]}
 
 
 def _format_counts(counts: Mapping[SeverityLevel, int]) -> str:

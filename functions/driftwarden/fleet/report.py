@@ -13,13 +13,13 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo, ToolInfo
-from driftwarden.reports.history.lifecycle import TREND_DAYS
 from driftwarden.reports.history.model import (
     SCAN_FAILURE_ID,
     FindingHistory,
@@ -81,10 +81,8 @@ class StackRow(ExtensibleModel):
         findings: The open findings, most severe first.
         suppressed: The accepted and ignored findings.
         gaps: The first resources and values that were not compared, of `gapCount`.
-        gate: The deployment whose approval gate reverts the stack, if any.
+        has_gate: Whether the approval gate of the stack's `deployment` reverts it.
         interval_minutes: The longest scheduled time between two full scans; 0 if unknown.
-        days: Highest severity, or `good`, for each of the last 30 days.
-        daily_counts: `levels` after the last scan of each recent day on which the stack was scanned.
         report_key: Key of the latest report: its HTML page if it has findings, otherwise the JSON.
         destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
         alert_due: Whether updates are waiting to be alerted. Only a fleet's summary sets it.
@@ -107,15 +105,14 @@ class StackRow(ExtensibleModel):
     scanned_at: str = ""
     oldest_finding: str = ""
     problem: str = ""
-    days: dict[str, str] = Field(default={})
-    daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
     report_key: str = ""
     destroyed_at: str = ""
     findings: list[FindingRow] = Field(default=[])
     suppressed: list[FindingRow] = Field(default=[])
     gaps: list[str] = Field(default=[])
     gap_count: int = 0
-    gate: str = ""
+    deployment: str = DEFAULT_DEPLOYMENT
+    has_gate: bool = False
     interval_minutes: int = 0
     state_uri: str = ""
     alert_due: bool = False
@@ -174,7 +171,6 @@ class FleetReport(VersionedModel):
     """The status of all stacks in a fleet, most severe first.
 
     `destroyed` lists the stacks destroyed in the last 30 days; they are not in `stacks` or `totals`.
-    `dailyCounts` has the open findings of all stacks by severity at the end of each of those days (UTC).
     `unwatchedScope` says where unwatched stacks were looked for; it is empty if they were not.
     """
 
@@ -187,7 +183,6 @@ class FleetReport(VersionedModel):
     unwatched: list[UnwatchedItem]
     unwatched_scope: str = ""
     destroyed: list[StackRow] = Field(default=[])
-    daily_counts: dict[str, dict[SeverityLevel, int]] = Field(default={})
 
     def list_findings(self, *, suppressed: bool = False) -> list[tuple[StackRow, FindingRow]]:
         """Return the open findings, or else the suppressed ones, by severity and then oldest first."""
@@ -199,6 +194,8 @@ class FleetReport(VersionedModel):
         return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json"), indent=True) + b"\n"
 
 
+DESTROYED_RETENTION: Final = timedelta(days=30)
+"""How long a stack stays in reports after it was destroyed, or left the configuration."""
 GOOD: Final = "good"
 LEVELS: Final = (*(level.value for level in SeverityLevel), GOOD)
 
@@ -222,15 +219,14 @@ def build_row(history: FindingHistory) -> StackRow:
         scanned_at=history.scanned_at,
         oldest_finding=min((finding.first_seen for finding in findings), default=""),
         problem=last.problem or ("The last scan failed." if has_failed else ""),
-        days=history.days,
-        daily_counts=history.daily_counts,
         report_key=last.report_key,
         destroyed_at=history.destroyed_at,
         findings=[_build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
         suppressed=[_build_finding_row(history, finding) for finding in history.suppressed],
         gaps=last.gaps,
         gap_count=last.gap_count,
-        gate=scanner.deployment if scanner.has_gate else "",
+        deployment=scanner.deployment,
+        has_gate=scanner.has_gate,
         interval_minutes=scanner.interval_minutes,
         state_uri=history.state_uri,
         is_logged="logged" in history.model_fields_set and not history.pending_events,
@@ -281,13 +277,12 @@ def build_fleet_report(
 
     Args:
         rows: One row per stack. Destroyed stacks are listed separately and excluded from the totals.
-        now: Generation time, and the last day of the trend.
+        now: Generation time.
         unreadable: State sources that could not be read.
         unwatched: Items to list as not watched.
     """
     rows = sorted(rows, key=_get_sort_key)
     stacks = [row for row in rows if not row.destroyed_at]
-    days = [(now - timedelta(days=age)).date().isoformat() for age in reversed(range(TREND_DAYS))]
     worst = Counter(row.level.value if row.level else GOOD for row in stacks)
     return FleetReport(
         schema_version=2,
@@ -309,25 +304,9 @@ def build_fleet_report(
         destroyed=[
             row.model_copy(update={"level": None, "levels": {}, "findings": [], "suppressed": []})
             for row in rows
-            if row.destroyed_at >= days[0]
+            if row.destroyed_at >= format_timestamp(now - DESTROYED_RETENTION)
         ],
-        daily_counts=_sum_daily_counts(rows, days),
     )
-
-
-def _sum_daily_counts(rows: Iterable[StackRow], days: list[str]) -> dict[str, dict[SeverityLevel, int]]:
-    """Add up the stacks' open findings per day. A day without a scan keeps the previous numbers."""
-    totals: dict[str, Counter[SeverityLevel]] = {day: Counter() for day in days}
-    for row in rows:
-        known = row.daily_counts | {days[-1]: row.levels}
-        counts: dict[SeverityLevel, int] = {}
-        for day in sorted({*known, *days}):
-            if row.destroyed_at and day >= row.destroyed_at[:10]:
-                break
-            counts = known.get(day, counts)
-            if day in totals:
-                totals[day].update(counts)
-    return {day: dict(total) for day, total in totals.items()}
 
 
 def _get_sort_key(row: StackRow) -> tuple[Any, ...]:

@@ -13,9 +13,14 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name
 from driftwarden.fleet.listing import StackListing, list_source_stacks
-from driftwarden.fleet.report import FleetReport, StackRow, UnreadableSource, UnwatchedItem
+from driftwarden.fleet.report import (
+    DESTROYED_RETENTION,
+    FleetReport,
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+)
 from driftwarden.fleet.sources import StateSource
-from driftwarden.reports.history.lifecycle import TREND_DAYS
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -52,7 +57,7 @@ def load_status(reports: ReportBucket, deployment: Deployment | None, now: datet
             stack
             for stack, modified in results.modified.items()
             if not deployment
-            or now - modified < timedelta(days=TREND_DAYS)
+            or now - modified < DESTROYED_RETENTION
             or any(replace(stack, name=name) in listed for name in stack.ref.lineage)
         ),
     )

@@ -66,7 +66,6 @@ def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
         updated_at="2026-03-03T08:00:00Z",
         scanned_at=f"{day}T00:00:00Z",
         findings=[replace(f, key=compute_finding_key(stack_id, f.logical_id, f.path)) for f in findings],
-        days={day: "critical"},
     )
     bucket = ReportBucket(Clients(), "reports")
     bucket.put(build_history_key(stack_id), history.to_json_bytes())
@@ -189,7 +188,6 @@ class TestStatusPage:
         assert order == sorted(order)
         assert "1 critical" in text
         assert "nothing open" in text
-        assert ": critical" in text
 
     def test_escapes_hostile_names(self, run: CliRunner) -> None:
         save_stack_history(EVIL, build_tracked_finding(EVIL))

@@ -115,29 +115,6 @@ def test_report_matches_schema(report: FleetReport) -> None:
     assert FleetReport.model_validate_json(report.to_json_bytes()) == report
 
 
-def test_chart_counts_findings_between_scans_until_the_stack_is_destroyed(timeline: ScanTimeline) -> None:
-    timeline.scan(make_drifted(), make_critical())
-    timeline.scan(make_drifted(), after=48 * HOUR)
-    now = START + timedelta(days=3)
-    destroyed_row = _make_row(
-        "Gone", SeverityLevel.LOW, dailyCounts={"2025-01-01": {"low": 3}}, destroyedAt="2026-03-02T08:00:00Z"
-    )
-    report = build_fleet_report([build_row(timeline.history), destroyed_row], now=now)
-    assert json.loads(json.dumps(list(report.daily_counts.values())[-5:])) == [
-        {"low": 3},
-        {"critical": 1, "medium": 1, "low": 3},
-        {"critical": 1, "medium": 1},
-        {"medium": 1},
-        {"medium": 1},
-    ]
-    page = ParsedPage(render_fleet_page(report, str).decode())
-    assert [(a["class"], a["y"], a["height"]) for _, a in page.elements if a.get("x") == "26.1"] == [
-        ("fill-critical", "4", "1"),
-        ("fill-medium", "3", "1"),
-        ("fill-low", "0", "3"),
-    ]
-
-
 class TestHtmlPage:
     def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
         page = ParsedPage(render_fleet_page(report, "#{}".format).decode())

@@ -293,15 +293,6 @@ def test_suppressed_finding_is_announced_once_per_value(
     assert scan(2, "line 7") == announced
 
 
-def test_daily_severity_covers_thirty_days(timeline: ScanTimeline) -> None:
-    timeline.scan(make_critical())
-    timeline.scan(make_clean("Url"))
-    for _ in range(40):
-        timeline.scan(make_clean("Url"), after=timedelta(days=1))
-    assert len(timeline.history.days) == 30
-    assert set(timeline.history.days.values()) == {"good"}
-
-
 def test_values_are_not_stored(timeline: ScanTimeline) -> None:
     timeline.scan(make_drifted(aws="the-live-value"))
     assert b"the-live-value" not in timeline.history.to_json_bytes()

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from driftwarden.cli.commands.session import FAILED, CommandSession
 from driftwarden.cli.table import format_table
+from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.timestamps import format_age
@@ -150,6 +151,8 @@ def _build_report(
     ]
     if status.rows and not rows and options["owner"] != "*":
         session.out.warn(f"no selected stack has the owner {options['owner']}.")
+    if any(map(is_construct_path, selection.names)) and not any(r.findings or r.suppressed for r in rows):
+        session.out.warn("no finding has this construct path. If it is mistyped, name the stack instead.")
     redact = session.redactor.sanitize_text
     return build_fleet_report(
         rows,

@@ -4,7 +4,6 @@ A finding is identified by account, region, stack, logical id and property path.
 compared, its state becomes unknown, never resolved.
 """
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
@@ -40,7 +39,6 @@ from driftwarden.version import __version__
 
 ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
 MAX_TRACKED_FINDINGS: Final = 5_000
-TREND_DAYS: Final = 30
 
 
 def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
@@ -87,15 +85,9 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "destroyed_at": (before.destroyed_at or now) if document.destroyed else "",
         }
     )
-    counts = before.daily_counts | {now[:10]: dict(Counter(finding.level for finding in after.open_findings))}
     after = track_coverage(check_reverts(after, evidence), evidence)
     after = track_notices(after, evidence, was_destroyed=bool(before.destroyed_at))
-    return track_schedule(before, after, evidence).model_copy(
-        update={
-            "days": _update_daily_severity(before, after, now),
-            "daily_counts": dict(sorted(counts.items())[-TREND_DAYS:]),
-        }
-    )
+    return track_schedule(before, after, evidence)
 
 
 def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding]) -> FindingHistory:
@@ -325,17 +317,6 @@ def _create_finding(
         release=__version__,
         **fields,
     )
-
-
-def _update_daily_severity(before: FindingHistory, after: FindingHistory, now: str) -> Mapping[str, str]:
-    """Return the highest severity of each recent day; `good` means no open findings."""
-    today = now[:10]
-    worst = next((finding.level.value for finding in after.open_findings), "good")
-    earlier = before.days.get(today, "good")
-    ranks = [level.value for level in SeverityLevel]
-    highest = min((worst, earlier), key=lambda name: ranks.index(name) if name in ranks else len(ranks))
-    days = {**before.days, today: highest}
-    return dict(sorted(days.items())[-TREND_DAYS:])
 
 
 def _expire_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:

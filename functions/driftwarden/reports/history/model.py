@@ -56,7 +56,6 @@ END_REASONS: Final = {
     FindingState.REMOVED: "the resource left the stack",
 }
 
-_Date = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d$")]
 _EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
@@ -236,8 +235,6 @@ class FindingHistory(VersionedModel):
         rules: Descriptions of the ignore file's rules for this stack, by digest; None until first read.
         pending_notices: Notices that have not been alerted yet.
         active_notices: Notices that the last scan reported. They are not alerted again while they last.
-        days: Highest severity by `YYYY-MM-DD` date.
-        daily_counts: Open findings by severity after the last scan of each date.
         state_uri: Where the stack's state was last read.
         destroyed_at: When a scan first found that state deleted; empty while it exists.
         nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
@@ -265,8 +262,6 @@ class FindingHistory(VersionedModel):
     deferred_since: Timestamp | None = None
     findings: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
     suppressed: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
-    days: dict[_Date, str] = Field(default={})
-    daily_counts: dict[_Date, dict[SeverityLevel, Annotated[int, Field(ge=0, lt=2**32)]]] = Field(default={})
     state_uri: str = ""
     destroyed_at: Timestamp | Literal[""] = ""
     nested: list[str] = Field(default=[])

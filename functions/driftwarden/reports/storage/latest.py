@@ -25,13 +25,8 @@ def load_latest_report(reports: ReportBucket, stack: StackId) -> ScanReport | No
     Raises:
         PublishError: The report storage could not be read, or the report has a newer version.
     """
-    key = build_latest_key(stack)
-    stored = reports.get(key)
-    try:
-        return _parse_report(stored[0], stack) if stored else None
-    except InvalidObjectError as error:
-        error.raise_if_newer(reports.name, key)
-        return None
+    report = reports.load(build_latest_key(stack), ScanReport)
+    return report if report and report.stack_id == stack else None
 
 
 def load_report_at(reports: ReportBucket, stack: StackId, finished_at: str) -> ScanReport | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -27,6 +27,7 @@ from driftwarden.reports.storage.keys import (
 from driftwarden.reports.storage.location import ReportLocation
 
 AWS_ERRORS: Final = (BotoCoreError, ClientError)
+M = TypeVar("M", bound=VersionedModel)
 
 
 class ReportBucket:
@@ -109,6 +110,19 @@ class ReportBucket:
                 return None
             raise self.build_error("GetObject", key, error) from error
 
+    def load(self, key: str, model: type[M]) -> M | None:
+        """Return a parsed object, or None if it is missing, denied, corrupt or outdated.
+
+        Raises:
+            PublishError: s3:GetObject failed, or the object has a newer version (`UnsupportedVersion`).
+        """
+        stored = self.get(key)
+        try:
+            return model.parse(stored[0]) if stored else None
+        except InvalidObjectError as error:
+            error.raise_if_newer(self.name, key)
+            return None
+
     def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> str:
         """Call s3:PutObject and return the ETag. Use `put_if_unchanged` for conditional writes.
 
@@ -129,12 +143,7 @@ class ReportBucket:
         Raises:
             PublishError: A request failed, or the stored object has a newer version.
         """
-        stored = self.get(key)
-        try:
-            document = document.keep_unknown_fields(document.parse(stored[0]) if stored else None)
-        except InvalidObjectError as error:
-            error.raise_if_newer(self.name, key)
-        self.put(key, document.to_json_bytes())
+        self.put(key, document.keep_unknown_fields(self.load(key, type(document))).to_json_bytes())
 
     def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
         """Wrap an S3 error in a `PublishError` that names the object and what to check."""

@@ -64,6 +64,6 @@ def test_pages_fit_and_filter_without_csp_violations(
     )
     assert "CONSOLE" not in process.stderr
     assert json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0]) == 2 * [
-        {"overflow": 0, "filter": True, "rows": 2 + len(rows[0].findings), "matches": 1},
+        {"overflow": 0, "filter": True, "rows": 8, "matches": 2},
         {"overflow": 0, "filter": True, "rows": 6, "matches": 2},
     ]
