@@ -8,7 +8,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
+from driftwarden.remediation.approval.documents import Verification, VerificationStatus
 from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
 from driftwarden.remediation.approval.executor import check_approved, list_stale_paths
 from driftwarden.remediation.approval.masked_values import digest_masked_values
@@ -154,13 +154,7 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     verified = verify_resources(decision, current, check_approved(approved, rescan))
     stale = list_stale_paths(approved, rescan)
     verification = Verification(
-        schema_version=SCHEMA_VERSION,
-        plan_id=run.plan_id,
-        number=run.number,
-        account=approved.account,
-        stack=run.stack,
-        region=run.region,
-        source=run.source,
+        **decision.run_fields,
         verified_at=format_timestamp(get_current_time()),
         resources=[
             item.model_copy(update={"stale_paths": stale.get(item.logical_id, [])}) for item in verified

@@ -184,14 +184,13 @@ def _detect_forgery(
         source = verifier.require_execution(stored.execution, environment.decide_arn, environment.revert_arn)
     except UnverifiedInvocationError as error:
         return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
-    stored_run_id = (stored.plan_id, stored.number, stored.ref)
     matches_input = matches_execution_input(
         stored, source.input, by_approver=source.machine == environment.decide_arn
     )
     if (
         matches_input
         and source.started_at >= run.started_at
-        and stored_run_id == (approval.plan_id, approval.number, approval.ref)
+        and stored.run_fields == approval.run_fields
         and (
             stored.decision != "approve"
             or matches_plan(stored, environment.audit_store.get_plan(stored.ref, stored.plan_id))

@@ -33,18 +33,13 @@ class VoteCounter:
 
     def _is_genuine(self, vote: Decision, decision: Decision) -> bool:
         """Return whether a `decide` execution submitted this vote for this run."""
-        is_same_run = (vote.plan_id, vote.number, vote.ref) == (
-            decision.plan_id,
-            decision.number,
-            decision.ref,
-        )
         try:
             source = self.environment.verifier.require_execution(vote.execution, self.environment.decide_arn)
         except UnverifiedInvocationError:
             return False
         matches_input = matches_execution_input(vote, source.input, by_approver=True)
         return (
-            is_same_run
+            vote.run_fields == decision.run_fields
             and matches_input
             and vote.decision == "approve"
             and source.started_at >= self.run.started_at

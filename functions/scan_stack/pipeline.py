@@ -42,7 +42,7 @@ class CompletedScan:
     is_destroyed: bool = False
     unconfirmed_reverts: tuple[UnconfirmedRevert, ...] = ()
 
-    def allows_fleet_revert(self, event: ScanEvent, environment: ScannerEnvironment) -> bool:
+    def allows_revert(self, event: ScanEvent, environment: ScannerEnvironment) -> bool:
         """Return whether to offer the gate's revert in a fleet that allows it. The gate checks this again."""
         # Imported lazily: the scanners of listed stacks do not need it.
         from driftwarden.fleet.reverts import is_protected, is_role_missing

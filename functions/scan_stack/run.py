@@ -231,9 +231,8 @@ class ScanRunner:
             self._set_inputs(event, scanned)
             if self._attributor and not self._is_partial and not scanned.is_destroyed:
                 self._set_owner(event, self._attributor.state)
-            if event.connections and event.connections.has_gate:
-                has_gate = scanned.allows_fleet_revert(event, self._environment)
-                self._scan = replace(self._scan, scanner=scanner.model_copy(update={"has_gate": has_gate}))
+            if event.connections and scanner.has_gate and not scanned.allows_revert(event, self._environment):
+                self._scan = replace(self._scan, scanner=scanner.model_copy(update={"has_gate": False}))
             if self._is_partial:
                 scanned_ids = tuple(resource.logical_id for resource in scanned.report.resources)
                 self._scan = replace(self._scan, scanned_resources=scanned_ids)

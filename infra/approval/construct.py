@@ -23,22 +23,14 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from infra.approval.fleet_access import FleetAccess
-from infra.approval.stack_settings import configure_chat, configure_stacks
-from infra.approval.writer_role import RevertRole
+from infra.approval.stack_access import grant_stack_access
+from infra.approval.stack_settings import configure_chat
 from infra.config.models import DeploymentConfig
 from infra.iam import approval as approval_iam
 from infra.iam.approval import GateArns
-from infra.iam.assets import grant_stack_asset_reads
-from infra.iam.cloudformation import ALL_STACKS_ARN
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.principals import create_service_principal
-from infra.iam.reads import READ_JUSTIFICATIONS, create_shared_read_policies
-from infra.iam.scanner import (
-    STATE_JUSTIFICATION,
-    get_state_arns,
-)
-from infra.iam.self_protection import ProtectedResources, deny_own_resources
+from infra.iam.reads import READ_JUSTIFICATIONS
 from infra.scanner.monitoring import create_delivery_alarm
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
@@ -58,8 +50,6 @@ class ApprovalWorkflow(Construct):
         shared: FunctionResources,
     ) -> None:
         super().__init__(scope, construct_id)
-        self._config = config
-        self._stacks = [watched for watched in config.stacks if watched.revert]
         self._shared = shared
         defaults = shared.defaults
         subscribers = defaults.approval_subscriptions or defaults.alert_subscriptions
@@ -99,7 +89,8 @@ class ApprovalWorkflow(Construct):
             approval_iam.build_executor_statements(self._arns),
             self._build_approver_environment(),
         )
-        self.revert_role_arn = self._grant_stack_access()
+        self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
+        """ARN of the revert role of the listed stacks in this account, if there are any."""
         configure_chat(self, self.requester, config)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
@@ -121,41 +112,6 @@ class ApprovalWorkflow(Construct):
         create_delivery_alarm(approvals, self.topic, "an approval request or outcome", shared.alarms)
         self._suppress_nag_findings()
         self._add_outputs()
-
-    def _grant_stack_access(self) -> str | None:
-        """Let the planner and the executor reach the stacks. Return the listed local stacks' revert role."""
-        stacks, shared = self._stacks, self._shared
-        reads = create_shared_read_policies(self, stacks)
-        for handler in (self.planner, self.executor):
-            for statement in approval_iam.build_stack_read_statements(stacks):
-                handler.role.add_to_policy(statement)
-            grant_stack_asset_reads(handler.role, stacks)
-            for policy in reads:
-                policy.attach_to_role(handler.role)
-            configure_stacks(self, handler, self._config, shared, can_write=handler is self.executor)
-        protected = ProtectedResources(
-            name=cdk.Stack.of(self).stack_name,
-            reports=self._arns.reports,
-            control=shared.control.bucket_arn,
-            key=self._arns.key,
-        )
-        for statement in (*approval_iam.build_lock_statements(stacks), *deny_own_resources(protected)):
-            self.executor.role.add_to_policy(statement)
-        local_tables = [table for table in self._config.tables if not table.is_remote]
-        state_deny = approval_iam.deny_state_changes(local_tables, shared.defaults)
-        if fleets := [fleet for fleet in self._config.fleets if fleet.revert]:
-            self.planner.role.add_to_policy(approval_iam.allow_report_listing(self._arns))
-            denied = (*deny_own_resources(protected), state_deny)
-            FleetAccess(
-                self, "Fleets", fleets=fleets, planner=self.planner, executor=self.executor, denied=denied
-            )
-        if not (local_stacks := [watched for watched in stacks if not watched.role_arn]):
-            return None
-        denied = (*deny_own_resources(protected), state_deny)
-        writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
-        # The planner cannot assume the role. It only checks plans against the role's grants.
-        self.planner.function.add_environment("WRITER_ROLE_ARN", writer.role.role_arn)
-        return writer.role.role_arn
 
     def _add_outputs(self) -> None:
         for key, value in {
@@ -387,18 +343,3 @@ class ApprovalWorkflow(Construct):
             | approval_iam.PARENTS_JUSTIFICATION
             | XRAY_JUSTIFICATION,
         )
-        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
-        suppress_wildcard_arns(
-            self.executor.role,
-            "The patterns cover only locks: those of nested stacks, or of more stacks than a role can list.",
-            *(arn for arn in approval_iam.list_lock_arns(local_stacks) if "*" in arn),
-        )
-        suppress_wildcard_arns(
-            self.executor.role,
-            "The patterns cover only the records of unconfirmed reverts, which hide no finding.",
-            *approval_iam.list_unconfirmed_arns(local_stacks),
-        )
-        for watched in local_stacks:
-            records = get_state_arns(watched)
-            for function in (self.planner, self.executor):
-                suppress_wildcard_arns(function.role, STATE_JUSTIFICATION, ALL_STACKS_ARN, *records)

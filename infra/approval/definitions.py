@@ -157,13 +157,10 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
 
 
 def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
-    counts = ("resources", "removals", "refused")
+    stack, counts = ("account", "stack", "region", "source"), ("resources", "removals", "refused")
     result_keys = (
         "outcome",
-        "account",
-        "stack",
-        "region",
-        "source",
+        *stack,
         "planId",
         "number",
         "name",

@@ -84,11 +84,11 @@ def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     yield _allow_data_keys(arns, "kms:Decrypt", "snapshots")
 
 
-def allow_report_listing(arns: GateArns) -> iam.PolicyStatement:
+def allow_report_listing(bucket_arn: str) -> iam.PolicyStatement:
     """Allow listing the keys of the latest reports, which name the discovered stacks."""
     return iam.PolicyStatement(
         actions=["s3:ListBucket"],
-        resources=[arns.reports],
+        resources=[bucket_arn],
         conditions={"StringLike": {"s3:prefix": [LATEST]}},
     )
 

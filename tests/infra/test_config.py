@@ -17,6 +17,7 @@ from infra.config.state_file import read_state_file
 ConfigWriter = Callable[[str], Path]
 
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\n'
+ORGANIZATION = '[[fleets]]\nname = "all"\norganization_id = "o-abcdefghij"\n'
 READER = 'role_arn = "arn:aws:iam::444455556666:role/reader"\n'
 
 
@@ -75,15 +76,8 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         ('[defaults]\nstate_bucket = "hub"\n' + SHOP + READER, 1, "state_bucket: not used with a role"),
         (SHOP + SHOP, 1, "stack Shop in eu-central-1 is listed twice"),
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
-        (
-            SHOP
-            + "revert = true\n"
-            + SHOP
-            + READER
-            + 'revert = true\nrevert_role_arn = "arn:aws:iam::444455556666:role/w"\n',
-            1,
-            "revert: stack Shop in eu-central-1 allows it in several accounts",
-        ),
+        (ORGANIZATION + "revert = true\n", 1, "revert: needs revert_units"),
+        (ORGANIZATION + 'revert_units = ["r-abcd"]\n', 1, "revert_units: not used without revert = true"),
         (SHOP + 'name = "Shop"\n', 4, "not valid TOML"),
         (
             '[defaults]\nstate_prefix = "cdkd"\n',
@@ -244,3 +238,15 @@ def test_listed_stacks_and_fleets_with_a_source_take_precedence(write_config: Co
         },
         {"listedStacks": [], "precedingFleets": []},
     ]
+
+
+def test_stack_name_can_allow_reverts_in_several_accounts(write_config: ConfigWriter) -> None:
+    member = SHOP + READER + 'revert_role_arn = "arn:aws:iam::444455556666:role/writer"\n'
+    config = load_config(write_config("[defaults]\nrevert = true\n" + SHOP + member))
+    assert [stack.revert for stack in config.stacks] == [True, True]
+
+
+def test_default_revert_skips_protected_stacks_and_organizations(write_config: ConfigWriter) -> None:
+    toolkit = SHOP.replace("Shop", "CDKToolkit") + 'source = "cloudformation"\n'
+    config = load_config(write_config("[defaults]\nrevert = true\n" + toolkit + ORGANIZATION))
+    assert not config.allows_reverts

@@ -132,7 +132,7 @@ class ApprovalClient:
         Raises:
             GateError: The execution could not be started or did not succeed.
         """
-        execution_input = {**selection, "reason": reason, "requestedBy": self.get_caller_arn()}
+        execution_input = {**selection, "reason": reason, "requestedBy": self.clients.caller_arn}
         response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
         return response
 
@@ -142,7 +142,7 @@ class ApprovalClient:
         Raises:
             GateError: The execution failed, for example because the plan was already decided.
         """
-        execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.get_caller_arn()}
+        execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.clients.caller_arn}
         return self._start_and_wait(self.gate_resources.revert, execution_input)
 
     def decide(self, plan_id: str, decision: DecisionType, *, reason: str) -> dict[str, Any]:
@@ -156,7 +156,7 @@ class ApprovalClient:
         """
         fields = {"planId": plan_id, "decision": decision, "reason": reason}
         return self._start_and_wait(
-            self.gate_resources.decide, {**fields, "decidedBy": self.get_caller_arn()}
+            self.gate_resources.decide, {**fields, "decidedBy": self.clients.caller_arn}
         )
 
     def list_requests(self) -> list[RequestSummary]:
@@ -231,15 +231,6 @@ class ApprovalClient:
             request=self._summarize(run),
             editors=audit_store.get_editors(plan.plan),
         )
-
-    def get_caller_arn(self) -> str:
-        """Return the caller's ARN from sts:GetCallerIdentity."""
-        try:
-            return str(self.clients.retrying_client("sts").get_caller_identity()["Arn"])
-        except (BotoCoreError, ClientError) as error:
-            raise ConfigurationError(
-                f"sts:GetCallerIdentity failed ({format_aws_error(error)}). Check your credentials."
-            ) from error
 
     def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
         client = self.clients.retrying_client("stepfunctions")

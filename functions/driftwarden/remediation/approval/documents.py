@@ -69,6 +69,11 @@ class _RunDocument(_StackDocument):
     plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     number: int = Field(ge=1)
 
+    @property
+    def run_fields(self) -> dict[str, Any]:
+        """The fields that another document of the same run repeats."""
+        return {name: getattr(self, name) for name in _RunDocument.model_fields}
+
 
 class ApprovalRequest(_RunDocument):
     """A request for approval and its task token, stored at `approvals/{planId}/{number}-{hash}.json`.

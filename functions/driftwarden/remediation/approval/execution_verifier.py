@@ -12,16 +12,13 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import ServiceUnavailableError, UnverifiedInvocationError
-
-if TYPE_CHECKING:
-    from mypy_boto3_stepfunctions import SFNClient
 
 OPEN_STATE: Final = "Open"
 """The state of `revert` that starts a run."""
@@ -176,7 +173,7 @@ class ExecutionVerifier:
         ]
 
     def _get_history(self, execution: str) -> list[dict[str, Any]]:
-        paginator = self._get_client().get_paginator("get_execution_history")
+        paginator = self.clients.get_paginator("stepfunctions", "get_execution_history")
         try:
             return [e for page in paginator.paginate(executionArn=execution) for e in page["events"]]
         except (BotoCoreError, ClientError) as error:
@@ -184,14 +181,13 @@ class ExecutionVerifier:
 
     def _describe(self, execution: str) -> dict[str, Any] | None:
         try:
-            result: dict[str, Any] = dict(self._get_client().describe_execution(executionArn=execution))
-        except ClientError as error:
+            return dict(
+                self.clients.retrying_client("stepfunctions").describe_execution(executionArn=execution)
+            )
+        except (BotoCoreError, ClientError) as error:
             if get_error_code(error) in _NOT_FOUND_CODES:
                 return None
             raise _build_unavailable_error(execution, error) from error
-        except BotoCoreError as error:
-            raise _build_unavailable_error(execution, error) from error
-        return result
 
     def _poll(self, fetch: Callable[[], T | None]) -> T | None:
         result = fetch()
@@ -201,9 +197,6 @@ class ExecutionVerifier:
             self.sleep(delay)
             result = fetch()
         return result
-
-    def _get_client(self) -> SFNClient:
-        return self.clients.retrying_client("stepfunctions")
 
 
 def _build_expected_input(

@@ -10,12 +10,7 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.remediation.approval.audit_store import AuditStore, is_final
-from driftwarden.remediation.approval.documents import (
-    SCHEMA_VERSION,
-    Decision,
-    PlanDocument,
-    ResourceResult,
-)
+from driftwarden.remediation.approval.documents import Decision, PlanDocument, ResourceResult
 from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
 from driftwarden.remediation.approval.scope import build_selector, limit_plan, limit_scan
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
@@ -256,13 +251,7 @@ class _ResultRecorder:
     def build_result(self, task: RevertTask, status: RevertStatus, reason: str) -> ResourceResult:
         """Build a result document with a redacted reason."""
         return ResourceResult(
-            schema_version=SCHEMA_VERSION,
-            plan_id=self.decision.plan_id,
-            number=self.decision.number,
-            account=self.decision.account,
-            stack=self.decision.stack,
-            region=self.decision.region,
-            source=self.decision.source,
+            **self.decision.run_fields,
             logical_id=task.logical_id,
             type=task.type,
             status=status,

@@ -118,13 +118,7 @@ def build_decision(
         )
     resources, removals = _list_logical_ids(plan.plan) if plan and is_approval else ([], [])
     return Decision(
-        schema_version=SCHEMA_VERSION,
-        plan_id=approval.plan_id,
-        number=approval.number,
-        account=approval.account,
-        stack=approval.stack,
-        region=approval.region,
-        source=approval.source,
+        **approval.run_fields,
         decision=request.decision,
         resources=resources,
         removals=removals,

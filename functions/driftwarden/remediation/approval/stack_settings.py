@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -20,6 +20,7 @@ from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
 from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
 from driftwarden.secrets import Redactor
@@ -51,7 +52,6 @@ class RevertibleStack:
     undeclared: UndeclaredMode
     redactor: Redactor
     compare_snapshot: SnapshotComparer | None = None
-    timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
     @property
     def _access_check(self) -> AccessCheck | None:
@@ -93,44 +93,23 @@ class RevertibleStack:
             clients=clients,
             redactor=self.redactor,
             settings=self._build_scan_settings(store),
-            timeouts=self.timeouts,
+            timeouts=_TIMEOUTS,
             check_access=self._access_check,
-            get_write_clients=self._create_scoped_client_factory(clients.account_id),
+            get_write_clients=partial(self._create_update_clients, clients.account_id),
             get_removal_clients=self._create_removal_clients,
         )
+
+    def _create_update_clients(self, account: str, record: ResourceState, live: Properties) -> Clients:
+        """Return clients that may update only one resource."""
+        scope = ArnScope(partition=get_partition(self.ref.region), region=self.ref.region, account=account)
+        policy = build_session_policy(replace(record, observed=live), scope, self.grants.extra_actions)
+        return self._assume(self.writer_arn, ("revert", self.ref.name, record.logical_id), policy)
 
     def _create_removal_clients(
         self, parent: ResourceState, actions: Sequence[str], arns: Sequence[str]
     ) -> Clients:
-        role = self.writer_arn
-        if role is None:
-            return self._get_clients()
-        return Clients(
-            region=self.ref.region,
-            role_arn=role,
-            session_policy=build_removal_policy(actions, arns),
-            session_name=build_session_name("revert", self.ref.name, parent.logical_id),
-        )
-
-    def _create_scoped_client_factory(
-        self, account: str
-    ) -> Callable[[ResourceState, Properties], Clients] | None:
-        """Return a factory of clients that may update only one resource, or None without a role."""
-        role = self.writer_arn
-        if role is None:
-            return None
-        scope = ArnScope(partition=role.split(":")[1], region=self.ref.region, account=account)
-
-        def create_scoped_clients(record: ResourceState, live: Properties) -> Clients:
-            policy = build_session_policy(replace(record, observed=live), scope, self.grants.extra_actions)
-            return Clients(
-                region=self.ref.region,
-                role_arn=role,
-                session_policy=policy,
-                session_name=build_session_name("revert", self.ref.name, record.logical_id),
-            )
-
-        return create_scoped_clients
+        policy = build_removal_policy(actions, arns)
+        return self._assume(self.writer_arn, ("revert", self.ref.name, parent.logical_id), policy)
 
     def check_writable(self) -> None:
         """Check the stack's status. Raises like `StackSource.check_writable`."""
@@ -155,17 +134,24 @@ class RevertibleStack:
             pass
 
     def _get_clients(self) -> Clients:
-        return self._assume(self.reader_arn) if self.reader_arn else get_default_clients(self.ref.region)
+        return self._assume(self.reader_arn, ("gate", self.ref.name))
 
-    def _assume(self, role: str) -> Clients:
-        session_name = build_session_name("gate", self.ref.name)
-        return Clients(region=self.ref.region, role_arn=role, session_name=session_name)
+    def _assume(self, role: str | None, name: Sequence[str], policy: str | None = None) -> Clients:
+        """Return the clients of a session of the role, or the function's own if there is no role."""
+        if role is None:
+            return get_default_clients(self.ref.region)
+        return Clients(
+            region=self.ref.region,
+            role_arn=role,
+            session_policy=policy,
+            session_name=build_session_name(*name),
+        )
 
     def _create_locking_store(self, clients: Clients) -> StackSource:
         """Return a store that can lock. A reader role cannot write to cdkd's state bucket."""
         store = self._create_store(clients)
         if self.reader_arn and self.writer_arn and self.ref.source == SourceKind.CDKD:
-            bucket = find_bucket(self._assume(self.writer_arn), self.state_bucket)
+            bucket = find_bucket(self._assume(self.writer_arn, ("gate", self.ref.name)), self.state_bucket)
             store.control = ControlStore(lambda: bucket, StateKeys(self.state_prefix))
         return store
 
