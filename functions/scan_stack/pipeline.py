@@ -29,7 +29,7 @@ from runtime.nested_stacks import find_nested_stacks
 from runtime.scan_event import ScanEvent
 from scan_stack.nested import is_declared_by_parent
 from scan_stack.partial import SkippedScan, postpone_if_deploying, select_resources
-from scan_stack.session import create_resource_clients, create_state_clients
+from scan_stack.session import create_action_clients, create_resource_clients, create_state_clients
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,11 +47,12 @@ class CompletedScan:
         # Imported lazily: the scanners of listed stacks do not need it.
         from driftwarden.fleet.reverts import is_protected, is_role_missing
 
-        if self.attributor is None or is_protected(event.ref, environment.deployment):
+        if is_protected(event.ref, environment.deployment):
             return False
-        # Only a scan with findings spends a request on a member account's role.
-        is_member = event.role_arn != environment.own_reader_arn
-        return not (is_member and self.report.findings and is_role_missing(self.attributor.clients))
+        # Only a scan with findings spends requests on a member account's role.
+        if event.role_arn == environment.own_reader_arn or not self.report.findings:
+            return True
+        return not is_role_missing(create_action_clients(event, "iam:GetRole"))
 
 
 def run_scan(

@@ -88,9 +88,14 @@ def create_resource_clients(
 
 def create_security_hub_clients(event: ScanEvent, default_clients: Clients) -> Clients:
     """Return clients for archiving the findings of a stack whose state is gone."""
-    if event.role_arn is None:
-        return default_clients
-    statement = {"Effect": "Allow", "Action": "securityhub:BatchImportFindings", "Resource": "*"}
+    return (
+        create_action_clients(event, "securityhub:BatchImportFindings") if event.role_arn else default_clients
+    )
+
+
+def create_action_clients(event: ScanEvent, action: str) -> Clients:
+    """Return clients whose session policy allows only one IAM action."""
+    statement = {"Effect": "Allow", "Action": action, "Resource": "*"}
     return _create_clients(event, json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
 
 

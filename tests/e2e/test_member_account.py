@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import pytest
 
+from driftwarden.notifications.alert.text import format_alert_text
 from tests.e2e.assembly import create_stack
 from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Deployment
@@ -97,9 +98,10 @@ def deploy_billing(emulator: Emulator) -> None:
 
 def edit_billing(emulator: Emulator) -> dict[str, Any]:
     """Change the queue's delay, and return the request's parameters as CloudTrail records them."""
-    sqs = emulator.client("sqs")
-    url = sqs.get_queue_url(QueueName="bills")["QueueUrl"]
-    sqs.set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "9"})
+    stacks = emulator.client("cloudformation")
+    (queue,) = stacks.list_stack_resources(StackName="Billing")["StackResourceSummaries"]
+    url = queue["PhysicalResourceId"]
+    emulator.client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "9"})
     return {"queueUrl": url, "attributes": {"DelaySeconds": "9"}}
 
 
@@ -123,7 +125,7 @@ def test_new_stack_is_discovered_alerted_through_an_event_and_reverted(gate: Gat
     alert = gate.deployment.wait_for_alerts({"Billing"})["Billing"]
     (finding,) = alert.body["findings"]
     assert (alert.body["account"], finding["logicalId"]) == (MEMBER, "Queue")
-    assert f"driftwarden revert request {finding['id']}" in alert.raw
+    assert f"driftwarden revert request {finding['id']}" in format_alert_text(alert.body)
 
     run = gate.open("Billing", findings=[finding["id"]])
     gate.decide(run, "approve")

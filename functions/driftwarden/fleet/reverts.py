@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
-from driftwarden.core.errors import GateError
+from driftwarden.core.errors import GateError, RoleNotAssumed
 from driftwarden.core.model import StackRef
 from driftwarden.fleet.deployment import has_own_name
 from driftwarden.reports.storage.s3 import AWS_ERRORS
@@ -28,7 +28,7 @@ def is_role_missing(clients: Clients, name: str = REVERT_ROLE_NAME) -> bool:
     """
     try:
         clients.retrying_client("iam").get_role(RoleName=name)
-    except AWS_ERRORS as error:
+    except (*AWS_ERRORS, RoleNotAssumed) as error:
         return get_error_code(error) == "NoSuchEntity"
     return False
 
