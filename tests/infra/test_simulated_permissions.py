@@ -26,7 +26,8 @@ from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 from infra.iam.customer_data import OPT_IN_ACTIONS
-from tests.infra.conftest import synthesize
+from runtime.revert_settings import RevertEnvironment
+from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.simulator import (
     ACCOUNT,
     ALLOWED,
@@ -305,6 +306,15 @@ def test_only_the_executor_assumes_revert_roles_and_only_in_units_that_opted_in(
     for role, allowed in expected.items():
         decisions = zip(requests, SimulatedRole(assembly, role).decide(*requests.values()), strict=True)
         assert [name for name, decision in decisions if decision == ALLOWED] == allowed, role
+
+
+def test_executor_gets_the_tables_that_take_precedence_over_a_fleet(assembly: Path) -> None:
+    functions = SynthesizedApp(assembly).find_resources("AWS::Lambda::Function")
+    (executor,) = (function for name, function in functions.items() if name.startswith("GateExecutor"))
+    variables = {"REVERTIBLE_STACKS": executor["Environment"]["Variables"]["REVERTIBLE_STACKS"]}
+    tables = RevertEnvironment.load({"REPORTS_BUCKET": "reports", **variables}).tables
+    assert [name for name, table in tables.items() if not table.revert] == ["us-gov-east-1/Configured"]
+    assert [table.fleet.revert_units for table in tables.values() if table.fleet] == [[], [UNIT]]
 
 
 def test_member_revert_role_cannot_change_the_member_resources(assembly: Path) -> None:

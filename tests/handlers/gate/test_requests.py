@@ -244,6 +244,11 @@ class TestCommands:
 
         monkeypatch.setattr(ApprovalClient, "_start_and_wait", start)
 
+    def test_account_precedes_the_stack_name(self, drifted_gate: Any) -> None:
+        printed = invoke("revert", "request", "123456789012/Shop", "--reason", "undo the hotfix").out
+        assert (self.sent[0]["account"], self.sent[0]["stack"]) == ("123456789012", "Shop")
+        assert "Stack Shop in us-east-1 of account 123456789012" in printed
+
     def test_advised_command_and_input_request_one_finding(
         self, gate: Any, monkeypatch: pytest.MonkeyPatch
     ) -> None:
