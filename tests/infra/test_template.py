@@ -425,7 +425,8 @@ def test_scanner_and_gate_use_the_state_bucket_of_the_member_account(member_defa
     )
     assert scanner["STATE_BUCKET"] == "cdkd-state-444455556666"
     assert (
-        json.loads(planner["REVERTIBLE_STACKS"])["us-east-1/Shop"]["stateBucket"] == scanner["STATE_BUCKET"]
+        json.loads(planner["REVERTIBLE_STACKS"])["444455556666/us-east-1/Shop"]["stateBucket"]
+        == scanner["STATE_BUCKET"]
     )
 
 

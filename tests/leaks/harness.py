@@ -140,7 +140,7 @@ class LeakHarness:
         run = f"{RUN}:{planned['name']}"
         self.states.enter(request_execution, "Open", plan=planned)
         plan_fields = {
-            name: planned[name] for name in ("planId", "number", "source", "requestedBy", "review")
+            name: planned[name] for name in ("account", "planId", "number", "source", "requestedBy", "review")
         }
         parent_fields = {
             "request": request_execution,

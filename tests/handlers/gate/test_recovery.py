@@ -166,6 +166,7 @@ class TestNotifications:
         response = gate.notify(plan)
         (notification,) = receive_notifications(gate)
         assert notification["again"]["input"] == {
+            "account": "123456789012",
             "stack": "Shop",
             "region": "us-east-1",
             "source": "cdkd",

@@ -173,7 +173,7 @@ class ExecutionVerifier:
         ]
 
     def _get_history(self, execution: str) -> list[dict[str, Any]]:
-        paginator = self.clients.get_paginator("stepfunctions", "get_execution_history")
+        paginator = self.clients.retrying_client("stepfunctions").get_paginator("get_execution_history")
         try:
             return [e for page in paginator.paginate(executionArn=execution) for e in page["events"]]
         except (BotoCoreError, ClientError) as error:

@@ -21,6 +21,7 @@ MACHINES = {
     for name in ("revert", "run", "decide")
 }
 
+CALLER = "arn:aws:iam::1:user/ann"
 KEYS = {"aws_access_key_id": "x", "aws_secret_access_key": "x"}
 
 
@@ -32,7 +33,7 @@ class RawResponse(BytesIO):
 
 
 class FakeService:
-    """Fake Step Functions and STS client that records its requests."""
+    """Fake Step Functions client that records its requests."""
 
     def __init__(self, **execution: Any) -> None:
         self.execution = execution
@@ -49,14 +50,11 @@ class FakeService:
         self.poll_count += 1
         return {"status": "RUNNING"} if self.poll_count < 3 else self.execution
 
-    def get_caller_identity(self) -> dict[str, str]:
-        return {"Arn": "arn:aws:iam::1:user/ann"}
-
 
 @pytest.fixture
 def make_client() -> Callable[[FakeService], ApprovalClient]:
     def make(service: FakeService) -> ApprovalClient:
-        clients: Any = type("Clients", (), {"retrying_client": lambda self, name, region=None: service})()
+        clients: Any = SimpleNamespace(retrying_client=lambda name: service, caller_arn=CALLER)
         return ApprovalClient(
             clients=clients,
             gate_resources=GateResources(reports="reports", **MACHINES),
@@ -114,7 +112,7 @@ def test_failure_without_cause_reports_status(make_client: Callable[[FakeService
 def test_deployment_without_gate_is_an_error(outputs: Any, message: str) -> None:
     stack = {"Stacks": [{"Outputs": outputs}]}
     service = type("CloudFormation", (), {"describe_stacks": lambda self, **_: stack})()
-    clients: Any = type("Clients", (), {"retrying_client": lambda self, name, region=None: service})()
+    clients: Any = SimpleNamespace(retrying_client=lambda name: service, caller_arn=CALLER)
     with pytest.raises(ConfigurationError, match=message):
         ApprovalClient.from_deployment(clients, "Driftwarden")
 
@@ -140,10 +138,7 @@ def test_retried_start_reuses_execution_name() -> None:
         return AWSResponse(request.url, 200, {}, RawResponse(response))
 
     client.meta.events.register("before-send.sfn", lose_first_response)
-    service = FakeService()
-    clients: Any = SimpleNamespace(
-        retrying_client=lambda name, region=None: client if name != "sts" else service
-    )
+    clients: Any = SimpleNamespace(retrying_client=lambda name: client, caller_arn=CALLER)
     ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES)).request(
         {"stack": "Shop"}, "x"
     )
