@@ -165,7 +165,8 @@ class MemberStack(cdk.Stack):
             "AllowReverts", "Whether to create a role for approved reverts."
         )
         # In the hub, this role could change the gate. The gate creates its own, which cannot.
-        is_member = cdk.Fn.condition_not(cdk.Fn.condition_equals(cdk.Aws.ACCOUNT_ID, self._hub))
+        # With a plain Ref, the CDK's validation takes the condition to be always false and warns.
+        is_member = cdk.Fn.condition_not(cdk.Fn.condition_equals(cdk.Fn.sub("${AWS::AccountId}"), self._hub))
         enabled = cdk.CfnCondition(
             self, "HasRevertRole", expression=cdk.Fn.condition_and(requested, is_member)
         )

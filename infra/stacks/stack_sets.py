@@ -90,7 +90,7 @@ class StackSetsStack(DeploymentStack):
     def _add_role_stack_set(
         self, name: str, template: cdk.Stack, parents: list[str], **parameters: str
     ) -> None:
-        """Deploy a role in one region, because IAM is global. The template exceeds the limit of a body."""
+        """Deploy a role in one region, because IAM is global. A template can exceed the limit of a body."""
         url = assets.Asset(self, f"{name}Template", path=str(_synthesize(template))).http_url
         self._create_stack_set(
             name,

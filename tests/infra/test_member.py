@@ -168,7 +168,9 @@ def test_reverts_are_opt_in(template: dict[str, Any]) -> None:
     assert find_role(template, "driftwarden-reverter")["Condition"] == "HasRevertRole"
     requested, is_member = template["Conditions"]["HasRevertRole"]["Fn::And"]
     assert requested == {"Condition": "AllowRevertsEnabled"}
-    assert is_member == {"Fn::Not": [{"Fn::Equals": [{"Ref": "AWS::AccountId"}, {"Ref": "HubAccountId"}]}]}
+    assert is_member == {
+        "Fn::Not": [{"Fn::Equals": [{"Fn::Sub": "${AWS::AccountId}"}, {"Ref": "HubAccountId"}]}]
+    }
     unconditional = {key for key in template["Resources"] if key not in conditional}
     written = json.dumps([template["Resources"][key] for key in unconditional])
     assert '"sqs:SetQueueAttributes"' not in written
