@@ -7,6 +7,7 @@ no access to the hub account.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import cast
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
@@ -168,7 +169,9 @@ class MemberStack(cdk.Stack):
         # With a plain Ref, the CDK's validation takes the condition to be always false and warns.
         is_member = cdk.Fn.condition_not(cdk.Fn.condition_equals(cdk.Fn.sub("${AWS::AccountId}"), self._hub))
         enabled = cdk.CfnCondition(
-            self, "HasRevertRole", expression=cdk.Fn.condition_and(requested, is_member)
+            self,
+            "HasRevertRole",
+            expression=cdk.Fn.condition_and(cast("cdk.ICfnConditionExpression", requested), is_member),
         )
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
         writes = grant_account_writes(self, role, tables, self._state_bucket_arn)

@@ -32,7 +32,7 @@ DEFAULT_TOKEN_LENGTH: Final = 100
 _FEWER_LISTED_HINT: Final = "watch some of the listed stacks with a fleet"
 _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a separate deployment"
 _FEWER_GRANTS_HINT: Final = (
-    "use patterns in secrets, list fewer extra_read_actions, extra_write_actions or pass_roles, "
+    "list fewer extra_read_actions, extra_write_actions or pass_roles, use patterns in secrets, "
     f"or {_FEWER_REVERTS_HINT}"
 )
 _SMALLER_POLICY_HINT: Final = "set resource_types, use patterns in secrets, or list fewer keys"
