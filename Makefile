@@ -146,6 +146,8 @@ schemas: .venv/.stamp
 	@$(PY) -m scripts.generate_schemas
 	@$(PY) -m tests.registry.field_coverage
 	@$(PY) scripts/generate_iam_arns.py
+	@$(PY) -m scripts.generate_iam_access_levels
+	@$(PY) -m scripts.generate_rule_reference
 	@$(PY) scripts/generate_config_reference.py
 	@$(PY) scripts/generate_type_reference.py
 	@$(PY) -m driftwarden.reports.document

@@ -6,11 +6,19 @@ import sys
 from pathlib import Path
 
 from driftwarden.cli import type_facts
+from driftwarden.compare.severity import access_levels
 from driftwarden.fleet import report as fleet_report
 from driftwarden.notifications.sinks import eventbridge
 from driftwarden.remediation.approval import documents
 from driftwarden.reports import document
-from scripts import generate_config_reference, generate_iam_arns, generate_schemas, generate_type_reference
+from scripts import (
+    generate_config_reference,
+    generate_iam_access_levels,
+    generate_iam_arns,
+    generate_rule_reference,
+    generate_schemas,
+    generate_type_reference,
+)
 
 REPORT_SCHEMA = Path(document.__file__).with_name("report.schema.json")
 EVENT_SCHEMA = Path(eventbridge.__file__).with_name("finding.schema.json")
@@ -22,7 +30,10 @@ def main() -> int:
     stale = []
     if not generate_schemas.is_up_to_date():
         stale.append(f"{generate_schemas.TARGET}: run `make schemas`")
+    if not generate_iam_access_levels.is_up_to_date():
+        stale.append(f"{access_levels.TABLE}: run `make schemas`")
     for path, text in (
+        (generate_rule_reference.TARGET, generate_rule_reference.render_page()),
         (generate_config_reference.TARGET, generate_config_reference.render_page()),
         (generate_config_reference.NAMES_TARGET, generate_config_reference.render_deployment_settings()),
         (REPORT_SCHEMA, document.render_schema()),

@@ -20,18 +20,22 @@ from driftwarden.core.findings import Finding, Suppression, SuppressionKind, cou
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
-from driftwarden.core.model import NotComparedCause, Outcome, Path, StackId
+from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.identifiers import add_identifiers
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.rules import RuleMatcher
+from driftwarden.secrets.findings import exposes_credential
 
 if TYPE_CHECKING:
     from driftwarden.compare.severity.classify import StackClassifier
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
+_PLAINTEXT_CREDENTIAL = Severity(
+    level=SeverityLevel.HIGH, reason="a credential is stored in plaintext", rule="S-PLAINTEXT"
+)
 
 
 class StackEvaluator:
@@ -125,8 +129,12 @@ class StackEvaluator:
     def _decide(self, result: ResourceScanResult, difference: Difference) -> Difference:
         record, baseline = result.record, result.resolved_baseline
         severity = self._classifier.classify(
-            difference, record.resource_type, baseline.values if baseline else {}
+            difference, record.resource_type, baseline.values if baseline else record.properties
         )
+        # An earlier version of a rotated secret is rated where it is found.
+        is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
+        if is_minor and baseline and exposes_credential(difference, baseline, record):
+            severity = _PLAINTEXT_CREDENTIAL
         custom = "" if difference.is_expected else self._custom_resources.describe(record)
         for note in filter(None, (describe_ownership(difference), custom)):
             severity = replace(severity, reason=f"{severity.reason}; {note}")

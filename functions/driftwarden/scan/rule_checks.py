@@ -15,7 +15,6 @@ from driftwarden.core.ignore_rules import FileRule, SeverityRule
 from driftwarden.core.model import Path, ResourceState, Severity
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.schema import get_schema
-from driftwarden.scan import additions, rotation
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
 
@@ -43,15 +42,22 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
 
 @cache
 def list_rule_ids() -> frozenset[str]:
-    """Return the ids of the built-in severity rules: the tables, and the `Severity` constants of modules."""
+    """Return the ids of the built-in severity rules."""
     # Imported lazily because there are many rules and most scans find no drift.
     from driftwarden.compare.severity.deletions import DELETION_RULES
     from driftwarden.compare.severity.rules import RULES
 
-    names = (module.name for module in iter_modules(severity.__path__, f"{severity.__name__}."))
-    modules = (*map(import_module, names), additions, rotation)
-    ids = {item.rule for module in modules for item in vars(module).values() if isinstance(item, Severity)}
+    ids = {item.rule for item in list_coded_severities()}
     return frozenset({*ids, *(rule.id for rule in RULES), *(row[1] for row in DELETION_RULES)})
+
+
+def list_coded_severities() -> list[Severity]:
+    """Return the severities of the rules that are written as code: the constants of their modules."""
+    names = [module.name for module in iter_modules(severity.__path__, f"{severity.__name__}.")]
+    names += (f"driftwarden.scan.{name}" for name in ("additions", "evaluation", "rotation"))
+    values = [value for name in names for value in vars(import_module(name)).values()]
+    values += [item for value in values if isinstance(value, dict) for item in value.values()]
+    return list(dict.fromkeys(value for value in values if isinstance(value, Severity)))
 
 
 def _find_element_problem(type_name: str, path: Path) -> str:

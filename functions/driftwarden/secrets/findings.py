@@ -16,7 +16,7 @@ from driftwarden.compare.elements import (
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
-from driftwarden.core.property_paths import map_leaves
+from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
@@ -25,6 +25,9 @@ from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
 MASKED_VALUE: Final = mark_redacted(MASK)
 _FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")
+_WORD: Final = re.compile(r"""[^\s"'\\,;=&{}\[\]]+""")
+_NOT_A_CREDENTIAL: Final = re.compile(r".{,5}|\W+|[A-Z_]+|(?i:enabled|disabled|required|optional)|/[\w./-]+")
+"""Flags, keywords and parameter names, which are masked only because of the name of their field."""
 _UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
 _CHILD_PATH: Final = ("Child",)
 """Under a collection's own name, such as AccessKeys, every value would be taken for a credential."""
@@ -99,6 +102,17 @@ def mask_value(
     mask = get_mask_at(baseline.mask, path)
     masked = _mask_expected(path, value, baseline, mask) if is_expected else apply_mask(value, mask)
     return _redact_value(masked, path, baseline, record)
+
+
+def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
+    """Return whether redaction hides a word of the live value that the expected value does not have."""
+    path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
+    redacted = _redact_value(difference.live, path, baseline, record)
+    live, shown, expected = (
+        {word for text in iter_strings(value) for word in _WORD.findall(text)}
+        for value in (difference.live, redacted, (difference.parent or difference).expected)
+    )
+    return not all(map(_NOT_A_CREDENTIAL.fullmatch, live - shown - expected))
 
 
 def strip_fingerprints(value: Any) -> Any:

@@ -6,14 +6,12 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.compare.severity.grants import classify_policies
-from driftwarden.compare.severity.policies import (
-    extract_statements,
-    is_public,
-)
+from driftwarden.compare.severity.policies import extract_statements, is_allow, is_public
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
 from driftwarden.resources.spec.children import Child, ChildCollection
 
 _CHILD: Final = Severity(level=SeverityLevel.MEDIUM, reason="a child resource was added", rule="ADD-CHILD")
+_DENYING_CHILD: Final = replace(_CHILD, reason="An added entry denies traffic")
 _PUBLIC_CHILD: Final = Severity(
     level=SeverityLevel.CRITICAL, reason="open to the internet", rule="ADD-PUBLIC"
 )
@@ -23,14 +21,17 @@ def classify_addition(collection: ChildCollection, child: Child) -> Severity:
     """Return the severity of a policy or child resource that no stack declares.
 
     Args:
-        collection: The kind of child. Its severity applies unless access is public.
+        collection: The kind of child. Its severity applies unless it is public or only denies access.
         child: An item of the service's list response, or a policy document or statement.
     """
-    if ("Statement" in child or "Effect" in child) and any(map(is_public, extract_statements(child))):
+    statements = extract_statements(child) if "Statement" in child or "Effect" in child else []
+    if any(map(is_public, statements)) or (statements and not any(map(is_allow, statements))):
         policy_type = next((declaration.resource_type for declaration in collection.declared_by), "")
         return min(
             classify_policies(policy_type, (), ABSENT, child) or (), key=lambda rated: rated.level.rank
         )
+    if child.get("RuleAction") == "deny":
+        return _DENYING_CHILD
     if collection.is_public and collection.is_public(child):
         return replace(_PUBLIC_CHILD, reason=f"{collection.effect}, {_PUBLIC_CHILD.reason}")
     return replace(_CHILD, level=collection.level, reason=collection.effect)

@@ -12,7 +12,11 @@ from driftwarden.compare.elements import get_property, is_list_element, to_plain
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
-from driftwarden.compare.severity.grants import classify_managed_policies, classify_policies
+from driftwarden.compare.severity.grants import (
+    classify_first_policy,
+    classify_managed_policies,
+    classify_policies,
+)
 from driftwarden.compare.severity.inference import infer_severity
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
 from driftwarden.compare.severity.policies import extract_statements, iter_conditions
@@ -20,6 +24,8 @@ from driftwarden.compare.severity.rule import BuiltinRule, filter_controls
 from driftwarden.compare.severity.rules import get_severity_rules
 from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
 from driftwarden.compare.severity.security_groups import classify_egress, classify_ingress
+from driftwarden.compare.severity.tightening import classify_tightening
+from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel
@@ -27,7 +33,6 @@ from driftwarden.core.property_paths import iter_fields, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
 
-STRICTER_REASON: Final = "stricter than the template"
 _DEFAULT_SEVERITY: Final = Severity(level=SeverityLevel.MEDIUM, reason="behaviour may differ", rule="G5")
 _ACCESS_TAG: Final = Severity(
     level=SeverityLevel.HIGH, reason="access control or backups depend on this tag", rule="C-TAGABAC"
@@ -62,7 +67,7 @@ class StackClassifier:
     def classify(self, difference: Difference, resource_type: str, declared: Properties) -> Severity:
         """Return the built-in severity. `declared` are all expected properties of the resource."""
         if difference.kind is Kind.DELETED:
-            return classify_deletion(resource_type)
+            return classify_deletion(resource_type, to_plain_text(declared))
         # Children and copies of rotated secrets are rated where they are found.
         severity = difference.severity or classify_change(
             difference, resource_type, declared=declared, access_tags=self._access_tags
@@ -154,7 +159,7 @@ def _explain_mismatch(change: Difference, severity: Severity) -> Severity:
 def classify_access_change(
     change: Difference, resource_type: str, declared: Properties
 ) -> list[Severity] | None:
-    """Classify a change to security group rules or policies. Return None for other changes."""
+    """Classify a change to security group rules, event selectors or policies. Return None for others."""
     name = str(change.path[0]) if change.path else ""
     if (
         resource_type == "AWS::EC2::SecurityGroup"
@@ -168,6 +173,14 @@ def classify_access_change(
             name, change.live
         )
         return _STANDALONE_RULE_CLASSIFIERS[resource_type](recorded, live)
+    if (
+        resource_type.startswith("AWS::CloudTrail::")
+        and name.endswith("EventSelectors")
+        and not change.path[1:]
+    ):
+        return classify_selectors(change.expected, change.live)
+    if name and (severities := classify_first_policy(resource_type, change, declared)):
+        return severities
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
         return classify_managed_policies(resource_type, change.expected, change.live)
     return classify_policies(resource_type, change.path, change.expected, change.live)
@@ -184,18 +197,18 @@ def get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...
 
 
 def _classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
-    """Return the highest matching severity, low if a rule matches in reverse, or else an inferred one."""
+    """Return the highest matching severity, or else an inferred one. A stricter value is at most medium."""
     rules = get_rules_for_path(resource_type, leaf.path)
-    severity = min(
-        (rule.severity for rule in rules if rule.when(leaf.before, leaf.after)), key=_get_rank, default=None
-    )
-    if severity is not None:
-        return severity
-    for rule in rules:
-        if not rule.symmetric and rule.when(leaf.after, leaf.before):
-            return Severity(level=SeverityLevel.LOW, reason=STRICTER_REASON, rule=rule.id)
+    matching = [rule for rule in rules if rule.when(leaf.before, leaf.after)]
+    severities = [rule.severity for rule in matching]
+    if not any(rule.when.is_directed for rule in matching) and (
+        stricter := classify_tightening(leaf, resource_type, rules)
+    ):
+        severities = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)] or [
+            stricter
+        ]
     inferred = (infer_severity(part, resource_type) for part in (leaf, *split_document(leaf)))
-    return min(filter(None, inferred), key=_get_rank, default=_DEFAULT_SEVERITY)
+    return min(severities or filter(None, inferred), key=_get_rank, default=_DEFAULT_SEVERITY)
 
 
 def _get_tag_keys(change: Difference) -> set[str]:

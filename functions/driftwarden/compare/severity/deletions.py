@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.severity.rule import matches_types
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.compare.severity.grants import classify_policies
+from driftwarden.compare.severity.rule import build_severity, matches_types
+from driftwarden.compare.severity.values import is_masked
+from driftwarden.core.model import ABSENT, Properties, Severity, SeverityLevel
 
+_GRANT_TYPES: Final = "EC2::SecurityGroup*gress Lambda::*Permission"
+_POLICY_TYPES: Final = (
+    "IAM::Policy IAM::RolePolicy IAM::UserPolicy IAM::GroupPolicy S3::BucketPolicy S?S::*Policy"
+)
+"""Types without which nothing is allowed that was not before, unless they have a Deny statement."""
+_REVOKED: Final = build_severity("G3", SeverityLevel.MEDIUM, "a grant was deleted: its clients may fail")
+_POLICY_REVOKED: Final = replace(_REVOKED, rule="A-DENY")
 DELETION_RULES: Final = (
     (
         "CloudTrail::Trail",
@@ -46,8 +56,14 @@ DELETION_RULES: Final = (
 )
 
 
-def classify_deletion(resource_type: str) -> Severity:
-    """Return the severity of deleting a resource of this type."""
+def classify_deletion(resource_type: str, declared: Properties | None = None) -> Severity:
+    """Return the severity of deleting a resource of this type. `declared` are its properties, if known."""
+    if matches_types(resource_type, _GRANT_TYPES):
+        return _REVOKED
+    if matches_types(resource_type, _POLICY_TYPES) and not is_masked(str(declared)):
+        lost = classify_policies(resource_type, (), declared, ABSENT)
+        if lost and all(item.level is SeverityLevel.LOW for item in lost):
+            return _POLICY_REVOKED
     rule, level, reason, controls = next(
         row[1:] for row in DELETION_RULES if matches_types(resource_type, row[0])
     )

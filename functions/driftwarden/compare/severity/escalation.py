@@ -8,9 +8,11 @@ from typing import Final
 from driftwarden.compare.severity.policies import (
     Statement,
     applies_to_all_resources,
+    get_resources,
     is_allow,
     matches_action,
 )
+from driftwarden.compare.severity.values import is_masked
 from driftwarden.core.model import SeverityLevel
 
 _SINGLE_ACTIONS: Final = """
@@ -75,7 +77,9 @@ def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], S
 
 def classify_new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> SeverityLevel | None:
     """Return the highest level among added or widened escalation paths, or None if there are none."""
-    old_paths, new_paths = find_escalations(before), find_escalations(after)
+    # A masked resource reads like a wildcard, which would make a new path look old.
+    known = [item for item in before if not (is_allow(item) and any(map(is_masked, get_resources(item))))]
+    old_paths, new_paths = find_escalations(known), find_escalations(after)
     new_levels: Iterable[SeverityLevel] = (
         level
         for actions, level in new_paths.items()

@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any, Final
 
+from driftwarden.compare.severity.access_levels import AccessLevel, find_access_levels
 from driftwarden.compare.severity.escalation import classify_new_escalation
 from driftwarden.compare.severity.policies import (
     Statement,
@@ -25,7 +26,9 @@ from driftwarden.compare.severity.policies import (
     restricts_callers,
 )
 from driftwarden.compare.severity.rule import build_severity
-from driftwarden.core.model import Path, Severity, SeverityLevel
+from driftwarden.compare.severity.values import is_unset
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Path, Properties, Severity, SeverityLevel
 
 _TRUST_POLICY: Final = "AssumeRolePolicyDocument"
 _OPEN_WITHOUT_POLICY: Final = frozenset(
@@ -34,28 +37,13 @@ _OPEN_WITHOUT_POLICY: Final = frozenset(
 """Types that are unrestricted without a policy (see ModifyVpcEndpoint, DeleteFileSystemPolicy,
 and the session policies of CreateProfile and CreateUser).
 """
+_POLICY_PROPERTY: Final = re.compile(r"(?:FileSystem|Session)?Policy(?:Document)?|ManagedPolicyArns")
 _PUBLIC_CONTROLS: Final = {
     "AWS::SQS::QueuePolicy": "SQS.3",
     "AWS::SNS::TopicPolicy": "SNS.4",
     "AWS::KMS::Key": "KMS.5",
     "AWS::Lambda::Permission": "Lambda.1",
 }
-# Actions that let another account change access to a bucket (Security Hub control S3.6).
-_BUCKET_ADMIN_ACTIONS: Final = (
-    "s3:deletebucketpolicy",
-    "s3:putbucketacl",
-    "s3:putbucketpolicy",
-    "s3:putencryptionconfiguration",
-    "s3:putobjectacl",
-)
-_DATA_READ_ACTIONS: Final = (
-    "secretsmanager:getsecretvalue",
-    "ssm:getparameter",
-    "s3:getobject",
-    "dynamodb:getitem",
-    "dynamodb:scan",
-    "kms:decrypt",
-)
 _SOURCE_CONDITION_KEYS: Final = frozenset({"aws:sourcearn", "aws:sourceaccount"})
 _TRUST_CONDITION_KEYS: Final = _SOURCE_CONDITION_KEYS | {"sts:externalid", "aws:multifactorauthpresent"}
 _AUDIT_SERVICES: Final = frozenset(
@@ -70,9 +58,9 @@ _ADMIN: Final = build_severity(
     "A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"
 )
 _ESCALATION: Final = build_severity("A-ESC", SeverityLevel.CRITICAL, "the policy allows privilege escalation")
-_DATA_ACCESS: Final = build_severity(
-    "A-DATA", SeverityLevel.HIGH, "data can be read from any resource", "KMS.1 KMS.2"
-)
+_SCOPED_ESCALATION: Final = replace(_ESCALATION, level=SeverityLevel.HIGH)
+_DATA_ACCESS: Final = build_severity("A-DATA", SeverityLevel.HIGH, "data can be read from any resource")
+_DECRYPTION: Final = replace(_DATA_ACCESS, controls=("KMS.1", "KMS.2"))
 _SERVICE_WILDCARD: Final = build_severity(
     "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
 )
@@ -88,6 +76,7 @@ _BUCKET_ADMIN: Final = build_severity(
 _WIDER_RESOURCE_POLICY: Final = build_severity(
     "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
 )
+_RESOURCE_METADATA: Final = build_severity("P-RES-X", SeverityLevel.MEDIUM, "more metadata can be listed")
 _LOCKOUT: Final = build_severity("A-LOCKOUT", SeverityLevel.HIGH, "the policy denies everyone all access")
 _LOG_DELIVERY: Final = build_severity(
     "L-DELIVERY", SeverityLevel.HIGH, "audit logs may no longer be delivered"
@@ -102,6 +91,9 @@ _PUBLIC_POLICY: Final = build_severity(
     "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access"
 )
 _TRUSTS_ANYONE: Final = build_severity("A-TRUST-ANY", SeverityLevel.CRITICAL, "anyone can assume this role")
+_TRUSTS_MATCHING: Final = build_severity(
+    "A-TRUST-ANY", SeverityLevel.HIGH, "anyone who meets the condition can assume this role"
+)
 _TRUSTS_FEDERATED: Final = build_severity(
     "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
 )
@@ -119,6 +111,13 @@ _REMOVED_DENY: Final = build_severity(
     "A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened"
 )
 _WIDER: Final = build_severity("A-WIDE", SeverityLevel.HIGH, "additional permissions are granted")
+_GRANTS: Final = {
+    AccessLevel.METADATA: build_severity("A-WIDE", SeverityLevel.MEDIUM, "more metadata can be listed"),
+    AccessLevel.READ: replace(_WIDER, reason="more data can be read"),
+    AccessLevel.WRITE: replace(_WIDER, reason="more write actions are allowed"),
+    AccessLevel.PERMISSIONS: replace(_WIDER, reason="permissions can be managed or passed on"),
+    AccessLevel.UNKNOWN: _WIDER,
+}
 _MANAGED_POLICY_RULES: Final = {
     "AdministratorAccess": _ADMIN,
     "IAMFullAccess": _ADMIN,
@@ -173,6 +172,8 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
     severities = []
     for arn in live - recorded:
         name = arn.rsplit("/", 1)[-1]
+        if any(_includes_policy(detached, arn) for detached in recorded - live):
+            continue
         if name in _MANAGED_POLICY_RULES:
             severities.append(_MANAGED_POLICY_RULES[name])
         elif resource_type == "AWS::IAM::User":
@@ -187,28 +188,44 @@ def classify_managed_policies(resource_type: str, before: Any, after: Any) -> li
     return severities or ([_NARROWER] if recorded - live else [])
 
 
+def _includes_policy(wide: str, narrow: str) -> bool:
+    """Return whether an AWS managed policy allows all that another policy does, judging by their ARNs."""
+    is_full_version = ":aws:policy/" in wide and wide == re.sub(r"ReadOnly(Access)?$", "FullAccess", narrow)
+    return is_full_version or wide.endswith(":aws:policy/AdministratorAccess")
+
+
+def classify_first_policy(resource_type: str, change: Difference, declared: Properties) -> list[Severity]:
+    """Rate a policy as stricter if the resource had none and was unrestricted. Otherwise return nothing."""
+    if resource_type not in _OPEN_WITHOUT_POLICY or not _POLICY_PROPERTY.fullmatch(str(change.path[0])):
+        return []
+    policies = [change.expected, *(declared[name] for name in declared if _POLICY_PROPERTY.fullmatch(name))]
+    statements = extract_statements(change.live)
+    is_unsafe = any(
+        is_public(item) or (not is_allow(item) and _denies_everything(item)) for item in statements
+    )
+    return [_NARROWER] if all(map(is_unset, policies)) and not is_unsafe else []
+
+
 def _classify_identity_policy(
     resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
 ) -> Iterator[Severity]:
     if any(_is_admin(statement) for statement in added):
         yield _ADMIN
-    if level := classify_new_escalation(recorded, live):
-        yield replace(_ESCALATION, level=level)
+    if added and (level := classify_new_escalation(recorded, live)):
+        yield _ESCALATION if level is _ESCALATION.level else _SCOPED_ESCALATION
     for statement in added:
-        if applies_to_all_resources(statement) and any(
-            matches_action(statement, action) for action in _DATA_READ_ACTIONS
-        ):
-            yield (
-                _DATA_ACCESS
-                if matches_action(statement, "kms:decrypt")
-                else replace(_DATA_ACCESS, controls=())
-            )
+        levels = find_access_levels(statement)
+        if levels == {AccessLevel.METADATA}:
+            yield _GRANTS[AccessLevel.METADATA]
+        elif AccessLevel.READ in levels and applies_to_all_resources(statement):
+            yield _DECRYPTION if matches_action(statement, "kms:decrypt") else _DATA_ACCESS
         elif any(action.endswith(":*") for action in get_actions(statement)):
             yield _SERVICE_WILDCARD
         elif resource_type == "AWS::IAM::User":
             yield _USER_POLICY
         else:
-            yield _WIDER
+            severity, is_wide = _GRANTS[max(levels)], applies_to_all_resources(statement)
+            yield replace(severity, reason=f"{severity.reason}, on all resources") if is_wide else severity
 
 
 def _is_admin(statement: Statement) -> bool:
@@ -227,11 +244,7 @@ def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[State
             for statement in lost
             if not any(key == "aws:securetransport" for key, _ in iter_conditions(statement))
         ]
-    negated = [
-        sum(len({"NotAction", "NotResource", "NotPrincipal"} & {*statement}) for statement in s)
-        for s in (recorded, live)
-    ]
-    if lost or negated[1] > negated[0]:
+    if lost:
         yield _REMOVED_DENY
 
 
@@ -246,20 +259,26 @@ def _classify_resource_policy(
             recorded, statement, _SOURCE_CONDITION_KEYS
         ):
             yield _CONFUSED_DEPUTY
-        elif resource_type == "AWS::S3::BucketPolicy" and any(
-            matches_action(statement, action) for action in _BUCKET_ADMIN_ACTIONS
+        elif (level := max(find_access_levels(statement))) is AccessLevel.METADATA:
+            yield _RESOURCE_METADATA
+        elif (
+            resource_type == "AWS::S3::BucketPolicy"
+            and level is AccessLevel.PERMISSIONS
+            and not get_principals(statement) <= recorded_principals
         ):
-            if not get_principals(statement) <= recorded_principals:
-                yield _BUCKET_ADMIN
-            else:
-                yield _WIDER_RESOURCE_POLICY
+            yield _BUCKET_ADMIN
         else:
             yield _WIDER_RESOURCE_POLICY
 
 
 def _classify_blocked_access(recorded: Sequence[Statement], live: Sequence[Statement]) -> Iterator[Severity]:
     """Rate a resource policy that locks everyone out or stops an audit service from writing."""
-    revoked = find_uncovered(filter(is_allow, recorded), live)
+    # AWS recommends source conditions on these grants, so adding one does not count as revoking it.
+    granted = [
+        {**item, "Condition": {}} if _SOURCE_CONDITION_KEYS & dict(iter_conditions(item)).keys() else item
+        for item in live
+    ]
+    revoked = find_uncovered(filter(is_allow, recorded), granted)
     denied = find_uncovered(filterfalse(is_allow, live), recorded)
     if any(map(_denies_everything, denied)):
         yield _LOCKOUT
@@ -277,13 +296,7 @@ def _denies_everything(statement: Statement) -> bool:
 
 def _classify_public_statement(resource_type: str, statement: Statement) -> Severity:
     if resource_type == "AWS::S3::BucketPolicy":
-        writes = any(
-            matches_action(statement, action)
-            for action in ("s3:putobject", "s3:deleteobject", "s3:putbucketpolicy")
-        )
-        if writes:
-            return _PUBLIC_WRITE
-        return _PUBLIC_READ
+        return _PUBLIC_WRITE if max(find_access_levels(statement)) > AccessLevel.READ else _PUBLIC_READ
     control = _PUBLIC_CONTROLS.get(resource_type)
     return replace(_PUBLIC_POLICY, controls=(control,) if control else ())
 
@@ -293,11 +306,7 @@ def _classify_trust_policy(
 ) -> Iterator[Severity]:
     for statement in added:
         if has_wildcard_principal(statement):
-            yield (
-                replace(_TRUSTS_ANYONE, level=SeverityLevel.HIGH)
-                if restricts_callers(statement)
-                else _TRUSTS_ANYONE
-            )
+            yield _TRUSTS_MATCHING if restricts_callers(statement) else _TRUSTS_ANYONE
         elif get_principals_by_kind(statement, "Federated"):
             yield _TRUSTS_FEDERATED
         elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):

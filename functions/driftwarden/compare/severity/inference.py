@@ -13,11 +13,12 @@ from typing import Any, Final
 
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import SHORTER_RETENTION, nearly_ends_retention
-from driftwarden.compare.severity.rule import build_severity, is_unset, matches_types, parse_number
+from driftwarden.compare.severity.rule import build_severity, matches_types
+from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.core.model import Path, Severity, SeverityLevel
 
 
-def _compile_words(words: str) -> re.Pattern[str]:
+def compile_words(words: str) -> re.Pattern[str]:
     """Compile space-separated patterns that each match whole words of a name in snake case."""
     return re.compile(rf"(?:^|_)(?:{'|'.join(words.split())})(?=_|$)")
 
@@ -27,15 +28,15 @@ _SWITCH_NAME: Final = re.compile(r"(?:Is)?Enabled?|Status|State|Mode|Types?|Leve
 """A name that means nothing without the name of its parent."""
 _RESOURCE_SWITCH: Final = re.compile(r"(?:(\w+?)_(?:config_)?)??(?:is_)?(?:enabled?|active|status|state)")
 
-_PUBLIC: Final = _compile_words(
+_PUBLIC: Final = compile_words(
     "publicly (?:is|from)_public public_(?:access|connectivity) anonymous unauthenticated"
 )
-_EXPOSURE: Final = _compile_words(
-    "public(?!_keys?) internet external insecure privileged? root_access admin(?:istrator)? auto_accept "
-    "cross_account bypass remote_access ssh data_trace docker_access host_network visible_to_all "
+_EXPOSURE: Final = compile_words(
+    "public(?!_keys?) internet external(?!_id) insecure privileged? root_access admin(?:istrator)? "
+    "auto_accept cross_account bypass remote_access ssh data_trace docker_access host_network visible_to_all "
     "ignore_(?:client_)?certificate pull_request_preview"
 )
-_PROTECTION: Final = _compile_words(
+_PROTECTION: Final = compile_words(
     "encrypt[a-z]* tls ssl https auth(?:entication|orization|orizer)? mfa secure security(?!_groups?) "
     "protect(?:ed|ion)? guardrail isolation sign(?:ed|ing|ature) verif(?:y|ication) enforced? boundary lock "
     "audit (?:query|flow|connection)_log[a-z]* backups? snapshots? scan(?:ning)? firewall waf approval "
@@ -43,40 +44,40 @@ _PROTECTION: Final = _compile_words(
     "client_connect manage_master_(?:user_)?password ocsp fips read_?only_root sasl dnssec "
     "client_certificate_id"
 )
-_PROTECTION_NAME: Final = _compile_words(
+_PROTECTION_NAME: Final = compile_words(
     "guardrail_(?:identifier|version)$ security_configuration$ option_group_name$ web_acl_id$ "
     "content_security_policy$"
 )
 """Names that select a set of protections, so that any other value may be weaker."""
-_RESTRICTION: Final = _compile_words(
+_RESTRICTION: Final = compile_words(
     "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids"
 )
 """Lists that allow everything when they are empty."""
-_LOG: Final = _compile_words("logs? logging")
-_LOG_SWITCH: Final = _compile_words(
+_LOG: Final = compile_words("logs? logging")
+_LOG_SWITCH: Final = compile_words(
     "(?:logs|logging|log|enabled|config|configuration|policy|arn|group|group_name|bucket|bucket_name)$ "
     "(?:destinations?|location|role|uri)$"
 )
-_DIAGNOSTICS: Final = _compile_words(
+_DIAGNOSTICS: Final = compile_words(
     "debug trace verbose slow[a-z]* supplemental transformed change no disabled"
 )
 """Logs that do not record activity, and negated names."""
-_NEGATION: Final = _compile_words("disabled? skip no block restrict deny prevent ignore_public")
-_UNRELATED: Final = _compile_words("tags scale_in window prefix cors metrics?")
-_ACCESS_LIST: Final = _compile_words(
+_NEGATION: Final = compile_words("disabled? skip no block restrict deny prevent ignore_public")
+_UNRELATED: Final = compile_words("tags scale_in window prefix cors metrics?")
+_ACCESS_LIST: Final = compile_words(
     "security_groups? authorizer identity_providers? provider_arns trust(?:ed)? allow(?:list|_list) cidrs? "
     "allowed(?!_instance) whitelist[a-z]* ip_(?:ranges?|rules) permissions? policy_(?:arns?|references) "
     "members admins access$ access_(?:control|string|type) issuer audiences?$ ldap oidc saml o_?auth "
     "grants? roles? home_directory auth(?:entication|orization)? public_keys? ec_2_key_name acl_name$ "
     "user_?(?:names?|ids|group_ids)$"
 )
-_CODE: Final = _compile_words(
+_CODE: Final = compile_words(
     "commands? (?<!java_)scripts? entry_?point$ images?(?:_(?:id|uri|arn))?$ build_?spec lifecycle_config "
     "launch_(?:template|configuration)_(?:id|name|version) plugins? instructions?$ "
     "template_(?:body|url)$ (?<!appstream_)agent_version$ knowledge_base_id$ foundation_model$ "
     "configuration_values$ prompt(?:_template)?$ endpoint_config_name$"
 )
-_DESTINATION: Final = _compile_words(
+_DESTINATION: Final = compile_words(
     "(?:destinations?|endpoints?|hosts?|host_?name|webhooks?|buckets?|bucket_name|log_group(?:_name)?)$ "
     "destination_region$ name_servers origin_id$ (?:emails?|email_address(?:es)?|recipients|subscribers?)$"
 )
@@ -86,20 +87,20 @@ _LOCATOR: Final = re.compile(
 )
 """An ARN, a URL, an IPv4 address or range, or the id of a network resource."""
 
-_FREE_TEXT: Final = _compile_words("(?:value|name|id|path|schema|text)s?$")
+_FREE_TEXT: Final = compile_words("(?:value|name|id|path|schema|text)s?$")
 """Names whose values are the user's own, and so are not keywords of AWS."""
 _OFF_VALUES: Final = frozenset(
     {"false", "disable", "disabled", "off", "none", "inactive", "paused", "suspended"}
 )
-_PUBLIC_VALUES: Final = _compile_words("^public(?:_read|_read_write|_only|_and_private)?$ ^everyone$")
-_STRICT_VALUES: Final = _compile_words(
+_PUBLIC_VALUES: Final = compile_words("^public(?:_read|_read_write|_only|_and_private)?$ ^everyone$")
+_STRICT_VALUES: Final = compile_words(
     "^(?:aws_)?(?:block|deny|drop|reject|enforced?|required?|strict|tls|https|private|internal|vpc_only)$ "
     "^authenticate ^(?:deny|drop)_all$ ^private_only$ ^customer_managed ^(?:cse_|d?sse_)?kms ^multi_factor"
 )
-_LAX_VALUES: Final = _compile_words("plaintext ^ftp$ ^aws_pass$ ^internet(?:_facing)?$")
-_UNSAFE_VALUES: Final = _compile_words("plaintext ^ftp$ ^public_read ^everyone$")
+_LAX_VALUES: Final = compile_words("plaintext ^ftp$ ^aws_pass$ ^internet(?:_facing)?$")
+_UNSAFE_VALUES: Final = compile_words("plaintext ^ftp$ ^public_read ^everyone$")
 
-_SECURITY_TYPES: Final = """
+SECURITY_TYPES: Final = """
 AccessAnalyzer::* Backup::* CloudTrail::* Config::* Detective::* FMS::* GuardDuty::* Inspector* Macie::*
 LakeFormation::* Organizations::* RAM::* RolesAnywhere::* SSO::* SecurityHub::* SecurityLake::*
 Shield::* WAF* *Verified* *Firewall* *Authorizer *BlockPublicAccess* *Guardrail* *NetworkAclEntry
@@ -127,15 +128,19 @@ def infer_severity(leaf: LeafChange, resource_type: str) -> Severity | None:
     if _UNRELATED.search(names.own):
         return None
     severities = [*_classify_weakening(names, leaf)]
-    if _is_name(leaf.after) or (names.own.endswith("version") and _is_on(leaf.after)):
+    if is_name(leaf.after) or (names.own.endswith("version") and _is_on(leaf.after)):
         severities += _classify_reference(names, leaf)
-    if not severities and _is_stricter(names, leaf):
-        return None
-    if matches_types(resource_type, _SECURITY_TYPES):
+    if matches_types(resource_type, SECURITY_TYPES):
         severities.append(_SECURITY_CONTROL)
-    if _is_resource_switch(names, resource_type) and _is_off(leaf.after) and not _is_off(leaf.before):
+    if _is_resource_switch(names, resource_type) and is_off(leaf.after) and not is_off(leaf.before):
         severities.append(_DISABLED)
     return min(severities, key=lambda severity: severity.level.rank, default=None)
+
+
+def is_weakening(leaf: LeafChange) -> bool:
+    """Return whether the names or values show that access is widened or a protection is turned off."""
+    names = _Names.from_path(leaf.path)
+    return not _UNRELATED.search(names.own) and any(_classify_weakening(names, leaf))
 
 
 def infer_unsafe_value(leaf: LeafChange) -> bool:
@@ -144,10 +149,10 @@ def infer_unsafe_value(leaf: LeafChange) -> bool:
     `leaf.before` is ABSENT if the default is not known. Keywords that are often the default then do not
     count, such as a `PUBLIC` endpoint or the `PLAINTEXT` type of a variable.
     """
-    names, keyword = _Names.from_path(leaf.path), _get_keyword(leaf.after)
+    names, keyword = _Names.from_path(leaf.path), get_keyword(leaf.after)
     if _UNRELATED.search(names.own) or _FREE_TEXT.search(names.own) or names.own.endswith("_check"):
         return False
-    if not _is_name(leaf.after):
+    if not is_name(leaf.after):
         return any(_classify_weakening(names, leaf))
     if not is_unset(leaf.before) and any(_classify_keywords(leaf)):
         return True
@@ -179,7 +184,7 @@ class _Names:
         while len(segments) > 1 and _SWITCH_NAME.fullmatch(segments[-1]):
             segments.pop()
             is_switch = True
-        own, qualified, full = (_to_snake_case(segments[start:]) for start in (-1, -2, 0))
+        own, qualified, full = (to_snake_case(segments[start:]) for start in (-1, -2, 0))
         return cls(own, qualified, full, is_switch)
 
 
@@ -198,19 +203,9 @@ def _classify_weakening(names: _Names, leaf: LeafChange) -> Iterator[Severity]:
         yield _WIDER_ACCESS
 
 
-def _is_stricter(names: _Names, leaf: LeafChange) -> bool:
-    """Return whether undoing the change would weaken a setting.
-
-    An added name can have either effect, and a log filter that drops events is not stricter.
-    """
-    if _is_name(leaf.after) and (is_unset(leaf.before) or _LOG.search(names.full)):
-        return False
-    return any(_classify_weakening(names, LeafChange(leaf.path, leaf.after, leaf.before)))
-
-
 def _classify_keywords(leaf: LeafChange) -> Iterator[Severity]:
     """Rate a change between enumeration values, such as from `BLOCK` to `ALLOW`."""
-    before, after = map(_get_keyword, (leaf.before, leaf.after))
+    before, after = map(get_keyword, (leaf.before, leaf.after))
     if _PUBLIC_VALUES.search(after) and not _PUBLIC_VALUES.search(before):
         yield _PUBLIC_ACCESS
     if _LAX_VALUES.search(after) or (_STRICT_VALUES.search(before) and not _STRICT_VALUES.search(after)):
@@ -247,29 +242,31 @@ def _is_log_switch(names: _Names) -> bool:
 
 def _is_resource_switch(names: _Names, resource_type: str) -> bool:
     """Return whether a setting turns the whole resource off, as `Enabled` or a flow's `FlowStatus` do."""
-    noun = _to_snake_case([resource_type.rpartition("::")[2]])
+    noun = to_snake_case([resource_type.rpartition("::")[2]])
     match = _RESOURCE_SWITCH.fullmatch(names.full + ("_state" if names.is_switch else ""))
     return match is not None and noun.endswith(match[1] or "")
 
 
-def _is_off(value: Any) -> bool:
+def is_off(value: Any) -> bool:
+    """Return whether a value is false or a keyword such as `DISABLED`."""
     return value is False or (isinstance(value, str) and value.lower() in _OFF_VALUES)
 
 
 def _is_on(value: Any) -> bool:
-    return not (_is_off(value) or is_unset(value) or parse_number(value) == 0)
+    return not (is_off(value) or is_unset(value) or parse_number(value) == 0)
 
 
-def _is_name(value: Any) -> bool:
+def is_name(value: Any) -> bool:
     """Return whether a value is text other than a number or the state of a switch."""
     is_text = isinstance(value, str) and parse_number(value) is None
     return is_text and _is_on(value) and value.lower() not in ("true", "enable", "enabled", "on")
 
 
-def _get_keyword(value: Any) -> str:
+def get_keyword(value: Any) -> str:
     """Return an enumeration value in snake case, or an empty string for other values."""
-    return _to_snake_case([value]) if isinstance(value, str) and re.fullmatch(r"[\w:-]{1,32}", value) else ""
+    return to_snake_case([value]) if isinstance(value, str) and re.fullmatch(r"[\w:-]{1,32}", value) else ""
 
 
-def _to_snake_case(names: Iterable[str]) -> str:
+def to_snake_case(names: Iterable[str]) -> str:
+    """Join the words of these names with underscores, in lowercase."""
     return "_".join(word.lower() for name in names for word in _WORD.findall(name))

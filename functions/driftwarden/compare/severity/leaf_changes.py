@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path
 
@@ -22,24 +23,35 @@ class LeafChange:
     """The recorded and live value at one leaf path. List indexes are written as `*`.
 
     A parameter in a list of name-value pairs has its name as the last segment, as it would in a map.
-    `is_cleared` means that no list element has a live value at this path.
+    `is_cleared` means that no list element has a live value at this path. `added_at` is the path of the
+    new field or list element that contains the leaf, or None if the leaf is not part of a pure addition.
     """
 
     path: Path
     before: Any
     after: Any
     is_cleared: bool = False
+    added_at: Path | None = None
 
 
 def split_change(change: Difference) -> list[LeafChange]:
     """Return the differing leaves, or the whole change if none differ (reordered or masked values)."""
     before, after = _flatten(change.expected, change.path), _flatten(change.live, change.path)
+    added = list(_find_additions(change.expected, change.live, change.path))
     leaf_changes = [
-        LeafChange(path, recorded, live, is_cleared=path not in after)
+        LeafChange(
+            path,
+            recorded,
+            live,
+            is_cleared=path not in after,
+            added_at=next((at for at in added if path[: len(at)] == at and is_unset(recorded)), None),
+        )
         for path in {**before, **after}
         for recorded, live in zip_longest(
             *find_unmatched(before.get(path, []), after.get(path, []), eq), fillvalue=ABSENT
         )
+        # An empty object can be a choice, such as the WAF action `Block: {}`. An empty list is not.
+        if not all(side in (ABSENT, None, "", []) for side in (recorded, live))
     ]
     return leaf_changes or [LeafChange(change.path, change.expected, change.live)]
 
@@ -50,6 +62,21 @@ def split_document(leaf: LeafChange) -> list[LeafChange]:
     if not (isinstance(before, Mapping | list) and isinstance(after, Mapping | list)):
         return []
     return split_change(Difference(path=leaf.path, expected=before, live=after))
+
+
+def _find_additions(before: Any, after: Any, path: Path) -> Iterator[Path]:
+    """Yield the paths of new fields, and of lists that only gained elements with `*` appended."""
+    if is_unset(before):
+        yield path
+    elif isinstance(before, Mapping) and isinstance(after, Mapping) and len(path) < _MAX_DEPTH:
+        for key, item in after.items():
+            yield from _find_additions(before.get(key, ABSENT), item, (*path, str(key)))
+    elif isinstance(before, list) and isinstance(after, list) and len(path) < _MAX_DEPTH:
+        lost, new = find_unmatched(before, after, eq)
+        if not lost:
+            yield (*path, "*")
+        elif len(lost) == len(new) == 1:
+            yield from _find_additions(lost[0], new[0], (*path, "*"))
 
 
 def _flatten(value: Any, path: Path) -> dict[Path, list[Any]]:

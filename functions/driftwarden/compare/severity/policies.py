@@ -8,7 +8,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.compare.severity.addresses import is_public_range
+from driftwarden.compare.severity.values import is_narrower, is_public_range
 
 Statement: TypeAlias = Mapping[str, Any]
 
@@ -31,6 +31,7 @@ _CALLER_CONDITION_KEYS: Final = frozenset(
         "lambda:functionurlauthtype",
     }
 )
+_EXACT_OPERATORS: Final = {"StringLike": "StringEquals", "ArnLike": "ArnEquals"}
 _ACCOUNT_FIELD: Final = 4
 _MAX_DEPTH: Final = 40
 
@@ -55,9 +56,27 @@ def is_allow(statement: Statement) -> bool:
 
 
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
-    """Return the candidates that no single statement in `others` fully covers."""
-    others = list(others)
-    return [statement for statement in candidates if not any(_covers(other, statement) for other in others)]
+    """Return the candidates, each reduced to the actions and resources that `others` do not cover."""
+    others, uncovered = list(others), []
+    for statement in candidates:
+        if any(_covers(other, statement) for other in others):
+            continue
+        similar = [other for other in others if _covers_requests(other, statement)]
+        for part in _split(statement, "Resource") if similar else [statement]:
+            wider = [other for other in similar if _covers_element(other, part, "Resource")]
+            rest = [
+                item
+                for item in _split(part, "Action")
+                if not any(_covers_element(other, item, "Action") for other in wider)
+            ]
+            if rest:
+                actions = [action for item in rest for action in get_actions(item)]
+                uncovered.append({**part, "Action": actions} if actions else part)
+    return uncovered
+
+
+def _split(statement: Statement, element: str) -> list[Statement]:
+    return [{**statement, element: [item]} for item in _to_list(statement.get(element))] or [statement]
 
 
 def is_public(statement: Statement) -> bool:
@@ -159,11 +178,14 @@ def _is_fixed(key: str, value: Any) -> bool:
 
 def _covers(wide: Statement, narrow: Statement) -> bool:
     """Return whether `wide` applies to everything that `narrow` does. Returns False when uncertain."""
-    if wide.get("Effect") != narrow.get("Effect"):
-        return False
+    elements = (_covers_element(wide, narrow, element) for element in ("Action", "Resource"))
+    return _covers_requests(wide, narrow) and all(elements)
+
+
+def _covers_requests(wide: Statement, narrow: Statement) -> bool:
+    """Compare everything but actions and resources."""
     return (
-        _covers_element(wide, narrow, "Action")
-        and _covers_element(wide, narrow, "Resource")
+        wide.get("Effect") == narrow.get("Effect")
         and _covers_principals(wide, narrow)
         and _covers_conditions(wide.get("Condition") or {}, narrow.get("Condition") or {})
     )
@@ -171,16 +193,15 @@ def _covers(wide: Statement, narrow: Statement) -> bool:
 
 def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
     negated = f"Not{element}"
-    if negated in wide or negated in narrow:
-        return _to_string_set(wide.get(negated)) == _to_string_set(narrow.get(negated)) and element not in {
-            **wide,
-            **narrow,
-        }
-    patterns = list(map(str, _to_list(wide.get(element, []))))
-    return all(
-        any(fnmatchcase(str(item), pattern) for pattern in patterns)
-        for item in _to_list(narrow.get(element, []))
-    )
+    if negated in narrow:
+        excludes_more = negated in wide and _includes(narrow[negated], wide[negated])
+        return excludes_more or "*" in _to_list(wide.get(element))
+    return negated not in wide and _includes(wide.get(element), narrow.get(element))
+
+
+def _includes(patterns: Any, values: Any) -> bool:
+    wide = _to_string_set(patterns)
+    return all(any(is_narrower(item, value) for item in wide) for value in _to_string_set(values) - wide)
 
 
 def _covers_principals(wide: Statement, narrow: Statement) -> bool:
@@ -194,11 +215,12 @@ def _covers_conditions(wide: Any, narrow: Any) -> bool:
     if not isinstance(wide, Mapping) or not isinstance(narrow, Mapping):
         return bool(wide == narrow)
     for operator, keys in wide.items():
-        narrow_keys = narrow.get(operator)
+        # An exact match implies the pattern match with the same value.
+        narrow_keys = narrow.get(operator) or narrow.get(_EXACT_OPERATORS.get(operator))
         if not isinstance(keys, Mapping) or not isinstance(narrow_keys, Mapping):
             return False
         for key, values in keys.items():
-            if key not in narrow_keys or not _covers_values(str(operator), values, narrow_keys[key]):
+            if key not in narrow_keys or not _covers_values(str(operator).lower(), values, narrow_keys[key]):
                 return False
     return True
 
@@ -208,8 +230,10 @@ def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
 
     Each extra value widens a positive operator, but narrows a negated one such as StringNotEquals.
     """
-    wide_values, narrow_values = _to_string_set(wide), _to_string_set(narrow)
-    return wide_values <= narrow_values if "not" in operator.lower() else narrow_values <= wide_values
+    if "not" in operator:
+        wide, narrow = narrow, wide
+    has_patterns = any(word in operator for word in ("like", "arn", "ipaddress"))
+    return _includes(wide, narrow) if has_patterns else _to_string_set(narrow) <= _to_string_set(wide)
 
 
 def _to_string_set(value: Any) -> set[str]:

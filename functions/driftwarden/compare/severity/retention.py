@@ -7,7 +7,8 @@ import re
 from typing import Final
 
 from driftwarden.compare.severity.leaf_changes import LeafChange
-from driftwarden.compare.severity.rule import build_severity, parse_number
+from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.model import SeverityLevel
 
 SHORTER_RETENTION: Final = build_severity(

@@ -23,8 +23,8 @@ def classify_update(record: ResourceState, path: Path, live: Any, desired: Any) 
         desired: The value after the update, or ABSENT.
 
     Returns:
-        The distinct severities above low. Rules that match any change in either direction are skipped,
-        because they would flag the revert of every change that they report.
+        The distinct severities above low. Rules without a direction are skipped, because
+        they would flag the revert of every change that they report.
     """
     change = Difference(path=path, expected=try_parse_json(live), live=try_parse_json(desired))
     change = prepare_change(change, record.resource_type)
@@ -41,7 +41,7 @@ def _classify_leaf(leaf: LeafChange, resource_type: str) -> Iterator[Severity]:
     severities = [
         rule.severity
         for rule in get_rules_for_path(resource_type, leaf.path)
-        if not rule.symmetric and rule.when(leaf.before, leaf.after)
+        if rule.when.is_directed and rule.when(leaf.before, leaf.after)
     ]
     if shortens_retention(leaf):
         severities.append(SHORTER_RETENTION)

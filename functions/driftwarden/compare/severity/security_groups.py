@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
-from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
-from driftwarden.compare.severity.addresses import is_public_range
-from driftwarden.compare.severity.rule import build_severity, parse_number
+from driftwarden.compare.severity.rule import build_severity
+from driftwarden.compare.severity.values import is_masked, is_narrower, is_public_range, parse_number
 from driftwarden.core.model import Severity, SeverityLevel
 
 _ADMIN_PORTS: Final = (22, 3389)
@@ -21,7 +19,8 @@ _RISKY_PORTS: Final = (
 _EXTRA_RISKY_PORTS: Final = (
     *(1521, 1522, 2483, 2484, 5439, 5984, 6379, 7199, 8182, 9042, 9160, 11211, 27017, 27018),  # Databases
     *(161, 2375, 2376, 2379, 4505, 4506, 5900, 5985, 5986, 6443, 10250),  # Remote administration
-    *(137, 138, 139, 389, 636, 2049, 2181, 8020, 9092, 50070),  # File systems, directories and brokers
+    *(88, 389, 464, 636, 749, 750),  # Kerberos and LDAP
+    *(137, 138, 139, 2049, 2181, 8020, 9092, 50070),  # File systems and brokers
 )
 _WEB_PORTS: Final = (80, 443)
 _WIDER_EGRESS: Final = build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")
@@ -36,6 +35,7 @@ _RISKY_PORT: Final = build_severity(
     "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
 )
 _WEB_PORT: Final = build_severity("P-SG-WEB", SeverityLevel.HIGH, "service reachable from the internet")
+_SECOND_WEB_PORT: Final = replace(_WEB_PORT, level=SeverityLevel.MEDIUM)
 _OTHER_PORT: Final = build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
 _METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")
 _NARROWER: Final = build_severity(
@@ -60,6 +60,7 @@ class TrafficRule:
     from_port: float
     to_port: float
     peer: str
+    has_masked_port: bool
 
     @classmethod
     def from_properties(cls, rule: Mapping[str, Any]) -> TrafficRule:
@@ -72,14 +73,8 @@ class TrafficRule:
             from_port=0 if all_ports or first is None else first,
             to_port=_MAX_PORT if all_ports else (last if last is not None else _MAX_PORT),
             peer=peer,
+            has_masked_port=is_masked(rule.get("FromPort")) or is_masked(rule.get("ToPort")),
         )
-
-    @cached_property
-    def network(self) -> IPv4Network | IPv6Network | None:
-        try:
-            return ip_network(self.peer, strict=False)
-        except ValueError:
-            return None
 
     @property
     def is_public(self) -> bool:
@@ -102,12 +97,8 @@ class TrafficRule:
         )
 
     def _covers_peer(self, other: TrafficRule) -> bool:
-        network, other_network = self.network, other.network
-        if isinstance(network, IPv4Network) and isinstance(other_network, IPv4Network):
-            return other_network.subnet_of(network)
-        if isinstance(network, IPv6Network) and isinstance(other_network, IPv6Network):
-            return other_network.subnet_of(network)
-        return self.peer == other.peer
+        is_any_peer = self.peer == "0.0.0.0/0" and ":" not in other.peer and not is_masked(other.peer)
+        return is_any_peer or self.peer == other.peer or is_narrower(self.peer, other.peer)
 
 
 def classify_ingress(before: Any, after: Any) -> list[Severity]:
@@ -136,7 +127,7 @@ def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
     if rule.includes_any_port(_EXTRA_RISKY_PORTS):
         return replace(_RISKY_PORT, controls=())
     if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
-        return replace(_WEB_PORT, level=SeverityLevel.MEDIUM) if was_public else _WEB_PORT
+        return _SECOND_WEB_PORT if was_public else _WEB_PORT
     return _OTHER_PORT
 
 
@@ -149,7 +140,8 @@ def _classify_not_widened(
 
 
 def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
-    return [rule for rule in new_rules if not any(other.covers(rule) for other in old_rules)]
+    known = [rule for rule in old_rules if not rule.has_masked_port]
+    return [rule for rule in new_rules if not any(other.covers(rule) for other in known)]
 
 
 def _parse_rules(value: Any) -> list[TrafficRule]:

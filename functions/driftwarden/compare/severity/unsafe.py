@@ -27,7 +27,9 @@ def is_unsafe_value(resource_type: str, path: Path, default: Any, value: str | i
         value: The live value.
     """
     rules = [
-        rule for rule in get_severity_rules(resource_type) if not rule.symmetric and rule.matches_path(path)
+        rule
+        for rule in get_severity_rules(resource_type)
+        if rule.when.is_directed and rule.matches_path(path)
     ]
     for rule in (rule for rule in rules if rule.when(default, value)):
         is_specific = not (rule.when(value, default) or rule.when(ABSENT, _ANY_VALUE))

@@ -6,7 +6,7 @@ from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
-from driftwarden.resources.spec.sources import DOMAIN_NAMES
+from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
 CERTIFICATE = ResourceType(
@@ -29,7 +29,9 @@ CERTIFICATE = ResourceType(
         "CertificateAuthorityArn": Prop(),
         "CertificateExport": Prop(response_path="Options.Export"),
         "CertificateTransparencyLoggingPreference": Prop(
-            response_path="Options.CertificateTransparencyLoggingPreference"
+            response_path="Options.CertificateTransparencyLoggingPreference",
+            initial_value="ENABLED",
+            evidence=RECORDED,
         ),
         "DomainName": Prop(),
         "DomainValidationOptions": Prop(

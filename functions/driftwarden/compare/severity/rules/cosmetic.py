@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.severity.rule import BuiltinRule, is_changed
+from driftwarden.compare.severity import triggers
+from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.core.model import SeverityLevel
 
 TAGS_RULE: Final = BuiltinRule(
     id="C-TEXT",
     types="*",
     paths="Tags Tags.** HostedZoneTags.** UserPoolTags.** FileSystemTags.** **.Tags.**",
-    when=is_changed,
+    when=triggers.undirected(triggers.is_changed, "text has no unsafe direction"),
     level=SeverityLevel.LOW,
     reason="metadata only",
-    symmetric=True,
 )
 
 RULES: Final = (
@@ -25,9 +25,8 @@ RULES: Final = (
         paths=(
             "**.Description **.Comment DisplayName AlarmDescription GroupDescription HostedZoneConfig.Comment"
         ),
-        when=is_changed,
+        when=triggers.undirected(triggers.is_changed, "text has no unsafe direction"),
         level=SeverityLevel.LOW,
         reason="metadata only",
-        symmetric=True,
     ),
 )

@@ -2,25 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any, Final
 
-from driftwarden.compare.severity.rule import (
-    BuiltinRule,
-    becomes,
-    becomes_set,
-    becomes_unset,
-    becomes_zero,
-    changes_from,
-    decreases,
-    decreases_or_clears,
-    is_changed,
-    is_removed,
-    is_replaced,
-    match_any,
-    parse_number,
-    turns_off,
-    turns_on,
-)
+from driftwarden.compare.severity import triggers
+from driftwarden.compare.severity.rule import BuiltinRule
+from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.model import SeverityLevel
 
 _RETENTION_PATHS: Final = "BackupRetentionPeriod SnapshotRetentionLimit AutomatedSnapshotRetentionPeriod"
@@ -29,7 +16,9 @@ _BACKUP_CONTROLS: Final = "RDS.11 DocumentDB.2 Neptune.5 Redshift.3 ElastiCache.
 
 
 def _expires_earlier(before: Any, after: Any) -> bool:
-    return decreases(before, after) or (parse_number(before) is None and parse_number(after) is not None)
+    return triggers.decreases(before, after) or (
+        parse_number(before) is None and parse_number(after) is not None
+    )
 
 
 RULES: Final = (
@@ -38,7 +27,7 @@ RULES: Final = (
         types="*",
         paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination "
         'LoadBalancerAttributes."deletion_protection.enabled"',
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="deletion or stop protection is disabled",
         controls="RDS.7 RDS.8 DocumentDB.5 Neptune.4 DynamoDB.6 ELB.6 Cognito.6",
@@ -47,16 +36,17 @@ RULES: Final = (
         id="D-MASK",
         types="SNS::Topic Logs::LogGroup",
         paths="DataProtectionPolicy",
-        when=match_any(is_removed, is_replaced),
+        when=triggers.undirected(
+            triggers.is_removed | triggers.is_replaced, "policies of this kind are not evaluated"
+        ),
         level=SeverityLevel.HIGH,
         reason="sensitive data may no longer be masked or blocked",
-        symmetric=True,
     ),
     BuiltinRule(
         id="D-BACKUP",
         types=_DATABASE_TYPES,
         paths=_RETENTION_PATHS,
-        when=match_any(becomes_zero, becomes_unset),
+        when=triggers.becomes("0") | triggers.becomes_unset,
         level=SeverityLevel.HIGH,
         reason="automated backups are disabled",
         controls=_BACKUP_CONTROLS,
@@ -65,7 +55,7 @@ RULES: Final = (
         id="D-BACKUP",
         types=_DATABASE_TYPES,
         paths=_RETENTION_PATHS,
-        when=decreases,
+        when=triggers.decreases,
         level=SeverityLevel.MEDIUM,
         reason="backup retention was shortened",
         controls=_BACKUP_CONTROLS,
@@ -74,7 +64,7 @@ RULES: Final = (
         id="D-PITR",
         types="DynamoDB::*",
         paths="**.PointInTimeRecoveryEnabled",
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="point-in-time recovery is disabled",
         controls="DynamoDB.2",
@@ -83,16 +73,15 @@ RULES: Final = (
         id="D-PLAN",
         types="Backup::BackupPlan DLM::LifecyclePolicy",
         paths="**",
-        when=is_changed,
+        when=triggers.undirected(triggers.is_changed, "schedules cannot be ranked"),
         level=SeverityLevel.HIGH,
         reason="backups may stop or expire earlier",
-        symmetric=True,
     ),
     BuiltinRule(
         id="D-VAULT",
         types="Backup::BackupVault",
         paths="LockConfiguration.**",
-        when=match_any(becomes_unset, decreases),
+        when=triggers.becomes_unset | triggers.decreases,
         level=SeverityLevel.CRITICAL,
         reason="Vault Lock was weakened: backups can be deleted",
     ),
@@ -100,7 +89,7 @@ RULES: Final = (
         id="D-EFS",
         types="EFS::FileSystem",
         paths="BackupPolicy.Status",
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="automatic backups are disabled",
         controls="EFS.2",
@@ -109,7 +98,7 @@ RULES: Final = (
         id="D-VERS",
         types="S3::Bucket",
         paths="VersioningConfiguration.Status",
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="versioning is disabled: overwritten data is lost",
         controls="S3.14",
@@ -118,7 +107,10 @@ RULES: Final = (
         id="D-LOCK",
         types="S3::Bucket",
         paths="ObjectLockConfiguration.** ObjectLockEnabled",
-        when=match_any(becomes_unset, decreases, changes_from("COMPLIANCE"), turns_off),
+        when=triggers.becomes_unset
+        | triggers.decreases
+        | triggers.changes_from("COMPLIANCE")
+        | triggers.turns_off,
         level=SeverityLevel.CRITICAL,
         reason="Object Lock was weakened: objects can be deleted",
         controls="S3.15",
@@ -130,7 +122,7 @@ RULES: Final = (
             "LifecycleConfiguration.**.ExpirationInDays LifecycleConfiguration.**.NoncurrentDays "
             "LifecycleConfiguration.**.ExpirationDate"
         ),
-        when=_expires_earlier,
+        when=triggers.Trigger("decreases, or is set", _expires_earlier, safest=math.inf),
         level=SeverityLevel.HIGH,
         reason="a lifecycle rule deletes objects earlier",
     ),
@@ -138,7 +130,7 @@ RULES: Final = (
         id="D-REPL",
         types="S3::Bucket",
         paths="ReplicationConfiguration.**.Bucket ReplicationConfiguration.**.Account",
-        when=match_any(is_replaced, becomes_set),
+        when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         reason="objects are replicated to a new destination",
     ),
@@ -146,7 +138,7 @@ RULES: Final = (
         id="D-REPL",
         types="S3::Bucket",
         paths="ReplicationConfiguration.**",
-        when=becomes_unset,
+        when=triggers.becomes_unset,
         level=SeverityLevel.MEDIUM,
         reason="objects may no longer be replicated",
     ),
@@ -154,7 +146,7 @@ RULES: Final = (
         id="D-TTL",
         types="DynamoDB::*",
         paths="TimeToLiveSpecification.Enabled",
-        when=turns_on,
+        when=triggers.turns_on,
         level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",
     ),
@@ -162,7 +154,7 @@ RULES: Final = (
         id="D-TTL",
         types="DynamoDB::*",
         paths="TimeToLiveSpecification.AttributeName",
-        when=match_any(becomes_set, is_replaced),
+        when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",
     ),
@@ -170,7 +162,7 @@ RULES: Final = (
         id="D-STREAM",
         types="Kinesis::Stream",
         paths="RetentionPeriodHours",
-        when=decreases_or_clears,
+        when=triggers.decreases | triggers.becomes_unset,
         level=SeverityLevel.MEDIUM,
         reason="stream records expire earlier",
         controls="Kinesis.3",
@@ -179,7 +171,7 @@ RULES: Final = (
         id="D-QUEUE",
         types="SQS::Queue",
         paths="MessageRetentionPeriod",
-        when=decreases_or_clears,
+        when=triggers.decreases | triggers.becomes_unset,
         level=SeverityLevel.MEDIUM,
         reason="messages expire earlier",
     ),
@@ -187,7 +179,7 @@ RULES: Final = (
         id="D-QUEUE",
         types="SQS::Queue SNS::Subscription Lambda::Function",
         paths="RedrivePolicy.** RedrivePolicy DeadLetterConfig.**",
-        when=match_any(becomes_unset, is_replaced),
+        when=triggers.loses_value,
         level=SeverityLevel.MEDIUM,
         reason="failed messages may be lost or sent elsewhere",
     ),
@@ -195,7 +187,7 @@ RULES: Final = (
         id="D-SECRET",
         types="SecretsManager::Secret SecretsManager::RotationSchedule",
         paths="RotationRules.** RotationLambdaARN",
-        when=match_any(turns_off, becomes_unset, becomes("false")),
+        when=triggers.turns_off | triggers.becomes_unset | triggers.becomes("false"),
         level=SeverityLevel.HIGH,
         reason="secret rotation is disabled",
         controls="SecretsManager.1",

@@ -6,17 +6,9 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.compare.severity.rule import (
-    BuiltinRule,
-    becomes,
-    becomes_unset,
-    changes_from,
-    is_changed,
-    is_replaced,
-    is_unset,
-    match_any,
-    turns_off,
-)
+from driftwarden.compare.severity import triggers
+from driftwarden.compare.severity.rule import BuiltinRule
+from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.model import SeverityLevel
 
 _AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
@@ -45,6 +37,10 @@ def _get_key_account(key: Any) -> str:
     return match.group(1) if match else ""
 
 
+def _drops_tls(before: Any, after: Any) -> bool:
+    return str(before).upper() in ("HTTPS", "TLS", "SSL") and str(after).upper() in ("HTTP", "TCP")
+
+
 def _is_tls_downgrade(before: Any, after: Any) -> bool:
     recorded, live = _rank_tls_policy(before), _rank_tls_policy(after)
     return recorded is not None and live is not None and live < recorded
@@ -69,7 +65,7 @@ RULES: Final = (
         id="E-KMS-OFF",
         types="KMS::Key",
         paths="Enabled",
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="the key is disabled: requests that use it fail",
     ),
@@ -77,7 +73,7 @@ RULES: Final = (
         id="E-KMS-ROT",
         types="KMS::Key",
         paths="EnableKeyRotation",
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.MEDIUM,
         reason="the key no longer rotates",
         controls="KMS.4 CIS-3.6",
@@ -86,10 +82,9 @@ RULES: Final = (
         id="E-ALIAS",
         types="KMS::Alias",
         paths="TargetKeyId",
-        when=is_changed,
+        when=triggers.undirected(triggers.is_changed, "a key's policy is not read"),
         level=SeverityLevel.HIGH,
         reason="the alias points to a different key",
-        symmetric=True,
     ),
     BuiltinRule(
         id="E-REST-OFF",
@@ -99,7 +94,7 @@ RULES: Final = (
             "**.EncryptionAtRestOptions.Enabled **.SSEEnabled **.SSESpecification.** **.SseSpecification.** "
             "**.EncryptionConfiguration.EncryptionType"
         ),
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="encryption at rest is disabled",
         controls="SQS.1 RDS.3 RDS.27 EFS.1 Redshift.10 DynamoDB.3 DocumentDB.1 Neptune.1 OpenSearch.1",
@@ -108,7 +103,7 @@ RULES: Final = (
         id="E-REST-OFF",
         types="Kinesis::Stream KinesisFirehose::DeliveryStream",
         paths="**.EncryptionType **.NoEncryptionConfig",
-        when=match_any(becomes_unset, becomes("NONE", "NoEncryption")),
+        when=triggers.becomes_unset | triggers.becomes("NONE", "NoEncryption"),
         level=SeverityLevel.HIGH,
         reason="encryption at rest is disabled",
         controls="Kinesis.1",
@@ -117,16 +112,17 @@ RULES: Final = (
         id="E-KEY-OTHER",
         types="*",
         paths=_KEY_PATHS,
-        when=_changes_key_account,
+        when=triggers.undirected(
+            triggers.Trigger("moves to another account", _changes_key_account), "a key's policy is not read"
+        ),
         level=SeverityLevel.CRITICAL,
         reason="another account controls the encryption key",
-        symmetric=True,
     ),
     BuiltinRule(
         id="E-KEY-AWS",
         types="SNS::Topic",
         paths="KmsMasterKeyId",
-        when=becomes_unset,
+        when=triggers.becomes_unset,
         level=SeverityLevel.HIGH,
         reason="encryption at rest is disabled",
         controls="SNS.1",
@@ -136,7 +132,7 @@ RULES: Final = (
         types="*",
         paths=f"{_KEY_PATHS} **.*EncryptionKey **.*EncryptionKeyArn **.*Encryption*.KeyId "
         "**.*Encryption*.KeyARN",
-        when=_drops_customer_key,
+        when=triggers.Trigger("is no longer a customer managed key", _drops_customer_key),
         level=SeverityLevel.HIGH,
         reason="the KMS key policy no longer protects the data",
         controls="S3.17",
@@ -145,7 +141,7 @@ RULES: Final = (
         id="E-KEY-AWS",
         types="S3::Bucket",
         paths="**.SSEAlgorithm",
-        when=changes_from("aws:kms", "aws:kms:dsse"),
+        when=triggers.changes_from("aws:kms", "aws:kms:dsse"),
         level=SeverityLevel.HIGH,
         reason="the KMS key policy no longer protects the data",
         controls="S3.17",
@@ -154,10 +150,9 @@ RULES: Final = (
         id="E-KEY-OTHER",
         types="*",
         paths=_KEY_PATHS,
-        when=is_replaced,
+        when=triggers.undirected(triggers.is_replaced, "a key's policy is not read"),
         level=SeverityLevel.MEDIUM,
         reason="a different key controls access to the data",
-        symmetric=True,
     ),
     BuiltinRule(
         id="E-TLS-LOW",
@@ -166,7 +161,7 @@ RULES: Final = (
             "**.SslPolicy **.MinimumProtocolVersion **.SecurityPolicy **.SecurityPolicyName "
             "**.TLSSecurityPolicy"
         ),
-        when=_is_tls_downgrade,
+        when=triggers.Trigger("allows older TLS versions", _is_tls_downgrade),
         level=SeverityLevel.HIGH,
         reason="the TLS policy was downgraded",
         controls="ELB.17 CloudFront.15 CloudFront.10",
@@ -175,7 +170,7 @@ RULES: Final = (
         id="E-TLS-LOW",
         types="CloudFront::Distribution",
         paths="**.OriginSSLProtocols",
-        when=becomes("SSLv3", "TLSv1", "TLSv1.1"),
+        when=triggers.becomes("SSLv3", "TLSv1", "TLSv1.1"),
         level=SeverityLevel.HIGH,
         reason="the TLS policy was downgraded",
         controls="CloudFront.10",
@@ -190,12 +185,8 @@ RULES: Final = (
             "Protocol **.RedirectConfig.Protocol **.ViewerProtocolPolicy **.OriginProtocolPolicy "
             "Listeners.*.Protocol"
         ),
-        when=match_any(
-            lambda before, after: (
-                str(before).upper() in ("HTTPS", "TLS", "SSL") and str(after).upper() in ("HTTP", "TCP")
-            ),
-            changes_from("https-only", "redirect-to-https"),
-        ),
+        when=triggers.Trigger("changes from HTTPS or TLS to HTTP or TCP", _drops_tls, safest="TLS")
+        | triggers.changes_from("https-only", "redirect-to-https"),
         level=SeverityLevel.HIGH,
         reason="encryption in transit is not enforced",
         controls="ELB.1 ELB.18 CloudFront.3 CloudFront.9",
@@ -207,7 +198,7 @@ RULES: Final = (
             "**.EnforceHTTPS **.TransitEncryptionEnabled **.RequireTLS **.EncryptionInTransit "
             "**.TransitEncryption"
         ),
-        when=turns_off,
+        when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="encryption in transit is not enforced",
     ),
@@ -215,27 +206,23 @@ RULES: Final = (
         id="E-CERT",
         types="*",
         paths="**.Certificates.** **.CertificateArn **.AcmCertificateArn **.IamCertificateId",
-        when=is_changed,
+        when=triggers.undirected(triggers.is_changed, "certificates cannot be ranked"),
         level=SeverityLevel.MEDIUM,
         reason="clients receive a different certificate",
-        symmetric=True,
     ),
     BuiltinRule(
         id="E-DB-PARAMS",
         types="RDS::DBCluster RDS::DBInstance DocDB::DBCluster Neptune::DBCluster Redshift::Cluster",
         paths="*ParameterGroupName",
-        when=is_replaced,
+        when=triggers.undirected(triggers.is_replaced, "the group's parameters are not read"),
         level=SeverityLevel.HIGH,
         reason="another parameter group controls TLS and audit logging",
-        symmetric=True,
     ),
     BuiltinRule(
         id="E-DB-TLS",
         types="RDS::DBParameterGroup RDS::DBClusterParameterGroup Redshift::ClusterParameterGroup",
         paths="Parameters.*force_ssl Parameters.require_secure_transport Parameters.require_ssl",
-        when=lambda before, after: (
-            str(before).lower() in ("1", "on", "true") and str(after).lower() in ("0", "off", "false")
-        ),
+        when=triggers.becomes("0", "off", "false") | triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="unencrypted connections are allowed",
         controls="RDS.38 RDS.39 Redshift.2",

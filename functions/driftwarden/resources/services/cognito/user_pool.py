@@ -28,6 +28,9 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
+_PASSWORD_POLICY = {"MinimumLength": 8, "TemporaryPasswordValidityDays": 7} | dict.fromkeys(
+    ("RequireLowercase", "RequireNumbers", "RequireSymbols", "RequireUppercase"), True
+)
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
 
 
@@ -352,6 +355,7 @@ USER_POOL = ParentType(
             evidence="Terraform's aws_cognito_user_pool: mfa_configuration",
         ),
         "Policies": Prop(empty={}, write=_POOL, warn="password and sign-in requirements change"),
+        "Policies.PasswordPolicy": Prop(initial_value=_PASSWORD_POLICY, evidence=RECORDED),
         "Schema": Prop(
             non_empty(),
             response_path="SchemaAttributes",

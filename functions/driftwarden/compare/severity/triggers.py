@@ -1,0 +1,112 @@
+"""The changes that severity rules match. Each trigger describes the unsafe direction of a change."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare.severity.values import (
+    is_enabled,
+    is_masked,
+    is_narrower,
+    is_public_range,
+    is_unset,
+    parse_number,
+)
+from driftwarden.core.model import ABSENT
+
+
+@dataclass(frozen=True)
+class Trigger:
+    """A condition on a property's recorded and live value. A missing value is ABSENT.
+
+    Attributes:
+        description: Completes "the value ..." in the reference of rules.
+        safest: Replaces a masked recorded value, so that masking cannot lower a severity.
+        is_directed: Whether the opposite change is stricter.
+        justification: Why a rule needs a trigger without a direction. See `undirected`.
+    """
+
+    description: str
+    predicate: Callable[[Any, Any], bool]
+    safest: Any = ABSENT
+    is_directed: bool = True
+    justification: str = ""
+
+    def __call__(self, before: Any, after: Any) -> bool:
+        return self.predicate(
+            self.safest if is_masked(before) and self.safest is not ABSENT else before, after
+        )
+
+    def __or__(self, other: Trigger) -> Trigger:
+        return Trigger(
+            f"{self.description}, or {other.description}",
+            lambda before, after: self(before, after) or other(before, after),
+            is_directed=self.is_directed and other.is_directed,
+        )
+
+
+def undirected(trigger: Trigger, justification: str) -> Trigger:
+    """Declare that neither direction is known to be safe, as when one role replaces another."""
+    return replace(trigger, is_directed=False, justification=justification)
+
+
+def becomes(*values: str) -> Trigger:
+    """Match a change to one of these values, ignoring case."""
+    targets = {value.lower() for value in values}
+    return Trigger(
+        f"becomes {_join(values)}",
+        lambda old, new: str(new).lower() in targets and str(old).lower() not in targets,
+    )
+
+
+def changes_from(*values: str) -> Trigger:
+    """Match a change away from these values, ignoring case."""
+    changes_to = becomes(*values)
+    return Trigger(f"is no longer {_join(values)}", lambda old, new: changes_to(new, old), safest=values[0])
+
+
+def gains_substring(word: str) -> Trigger:
+    """Match if only the live value contains this lowercase substring."""
+    return Trigger(
+        f"newly contains `{word}`", lambda old, new: word in str(new).lower() and word not in str(old).lower()
+    )
+
+
+def _join(values: tuple[str, ...]) -> str:
+    return " or ".join(f"`{value}`" for value in values)
+
+
+def _is_less(first: Any, second: Any) -> bool:
+    low, high = parse_number(first), parse_number(second)
+    return low is not None and high is not None and low < high
+
+
+def _is_downgrade(before: Any, after: Any) -> bool:
+    """Compare versions of the same product, such as `8.0.35` or `python3.13`."""
+    old, new = (re.fullmatch(r"(\D*)(\d.*)", str(value)) for value in (before, after))
+    if not (old and new and old[1] == new[1]):
+        return False
+    return [*map(int, re.findall(r"\d+", new[2]))] < [*map(int, re.findall(r"\d+", old[2]))]
+
+
+is_changed = Trigger("changes", lambda old, new: True, is_directed=False)
+is_replaced = Trigger("is replaced", lambda old, new: not (is_unset(old) or is_unset(new)), is_directed=False)
+turns_off = Trigger("is turned off", lambda old, new: is_enabled(old) and not is_enabled(new), safest=True)
+turns_on = Trigger("is turned on", lambda old, new: is_enabled(new) and not is_enabled(old))
+becomes_set = Trigger("is set", lambda old, new: is_unset(old) and not is_unset(new))
+becomes_unset = Trigger("is removed", lambda old, new: is_unset(new) and not is_unset(old))
+is_added = Trigger("is added, even if empty", lambda old, new: old is ABSENT and new is not ABSENT)
+is_removed = Trigger("is removed, even if empty", lambda old, new: new is ABSENT and old is not ABSENT)
+# To replace a member of a set is to remove one and add another, so it is rated by its unsafe half.
+gains_value = Trigger("is added or replaced", lambda old, new: not (is_unset(new) or is_narrower(old, new)))
+loses_value = Trigger("is removed or replaced", lambda old, new: not is_unset(old))
+decreases = Trigger("decreases", lambda old, new: _is_less(new, old), safest=math.inf)
+increases = Trigger("increases", _is_less, safest=-math.inf)
+is_downgraded = Trigger("becomes an older version", _is_downgrade)
+becomes_public_range = Trigger(
+    "becomes a public address range", lambda old, new: is_public_range(new) and not is_public_range(old)
+)

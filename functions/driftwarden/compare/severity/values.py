@@ -1,0 +1,65 @@
+"""Interpret property values for the severity rules."""
+
+from __future__ import annotations
+
+from fnmatch import fnmatchcase
+from ipaddress import IPv4Network, IPv6Network, ip_network
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+
+_ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"})
+_MIN_PREFIX_LENGTHS: Final = {4: 8, 6: 32}
+"""By IP version. Wider ranges count as public (Amazon S3 User Guide, "The meaning of public")."""
+_UNIQUE_LOCAL_PREFIXES: Final = ("fc", "fd")
+
+
+def is_enabled(value: Any) -> bool:
+    """Return whether a value means enabled, such as `true`, `Enabled` or `1`."""
+    return value is True or (isinstance(value, str | int) and str(value).lower() in _ENABLED_VALUES)
+
+
+def is_unset(value: Any) -> bool:
+    """Return whether a value is missing or empty."""
+    return value is ABSENT or value is None or value in ("", [], {})
+
+
+def is_masked(value: Any) -> bool:
+    """Return whether a text has a part that is unknown or secret."""
+    return isinstance(value, str) and "***" in value
+
+
+def parse_number(value: Any) -> float | None:
+    """Convert a number or numeric string to a float. Return None for other values."""
+    if isinstance(value, bool) or not isinstance(value, int | float | str):
+        return None
+    try:
+        return float(value)
+    except ValueError:
+        return None
+
+
+def is_public_range(value: Any) -> bool:
+    """Return whether a value is a CIDR block such as `0.0.0.0/0`, or half of it such as `128.0.0.0/1`."""
+    network = _parse_network(value)
+    if network is None or network.exploded.startswith(_UNIQUE_LOCAL_PREFIXES):
+        return False
+    return network.prefixlen < _MIN_PREFIX_LENGTHS[network.version]
+
+
+def is_narrower(before: Any, after: Any) -> bool:
+    """Return whether a CIDR block or wildcard pattern is replaced by another value that it includes."""
+    wide, narrow = _parse_network(before), _parse_network(after)
+    if wide and narrow:
+        return wide.prefixlen < narrow.prefixlen and narrow.network_address in wide
+    if not (isinstance(before, str) and isinstance(after, str)) or before == after or is_masked(before):
+        return False
+    # Only `*` is a wildcard here: `?` would match the `*` of a wider pattern.
+    return "*" in before and fnmatchcase(after, before.replace("[", "[[]").replace("?", "[?]"))
+
+
+def _parse_network(value: Any) -> IPv4Network | IPv6Network | None:
+    try:
+        return ip_network(value, strict=False) if isinstance(value, str) else None
+    except ValueError:
+        return None
