@@ -33,7 +33,7 @@ MaskFormatter = Callable[[Any], str]
 
 _NAME_FIELDS: Final = frozenset(
     {"name", "key", "optionname", "parametername", "parameterkey", "headername", "variable", "variablename",
-     "propertyname", "option", "header", "field", "fieldname"}
+     "propertyname", "option", "header", "field", "fieldname", "id"}
 )  # fmt: skip
 _VALUE_FIELDS: Final = frozenset(
     {"value", "values", "parametervalue", "headervalue", "optionvalue", "propertyvalue", "variablevalue",

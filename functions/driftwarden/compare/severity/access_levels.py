@@ -30,21 +30,17 @@ class AccessLevel(IntEnum):
     UNKNOWN = 4
 
 
-def find_access_levels(statement: Statement) -> set[AccessLevel]:
-    """Return the levels of all actions that a statement may match. The result is never empty."""
-    return {level for action in get_actions(statement) or ["*"] for level in _match_levels(action)}
+def find_access_level(statement: Statement) -> AccessLevel:
+    """Return the highest level among the actions that a statement may match."""
+    return max(map(_match_level, get_actions(statement)), default=AccessLevel.UNKNOWN)
 
 
 @lru_cache(maxsize=4096)
-def _match_levels(pattern: str) -> frozenset[AccessLevel]:
+def _match_level(pattern: str) -> AccessLevel:
     service, _, action = pattern.partition(":")
-    if "*" in service or "?" in service:
-        return frozenset(AccessLevel) - {AccessLevel.UNKNOWN}
-    return frozenset(
-        AccessLevel(level)
-        for level, names in enumerate(_load_table().get(service, ()))
-        if any(fnmatchcase(name, action) for name in names.split())
-    ) or frozenset({AccessLevel.UNKNOWN})
+    groups = enumerate(_load_table().get(service, ()))
+    levels = (level for level, names in groups if any(fnmatchcase(name, action) for name in names.split()))
+    return AccessLevel(max(levels, default=AccessLevel.UNKNOWN))
 
 
 @cache

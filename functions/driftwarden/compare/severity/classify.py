@@ -182,7 +182,7 @@ def classify_access_change(
     if name and (severities := classify_first_policy(resource_type, change, declared)):
         return severities
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
-        return classify_managed_policies(resource_type, change.expected, change.live)
+        return classify_managed_policies(resource_type, change)
     return classify_policies(resource_type, change.path, change.expected, change.live)
 
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any, Final
 
-from driftwarden.compare.severity.access_levels import AccessLevel, find_access_levels
+from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
 from driftwarden.compare.severity.escalation import classify_new_escalation
 from driftwarden.compare.severity.policies import (
     Statement,
@@ -22,7 +22,6 @@ from driftwarden.compare.severity.policies import (
     is_allow,
     is_public,
     iter_conditions,
-    matches_action,
     restricts_callers,
 )
 from driftwarden.compare.severity.rule import build_severity
@@ -60,7 +59,6 @@ _ADMIN: Final = build_severity(
 _ESCALATION: Final = build_severity("A-ESC", SeverityLevel.CRITICAL, "the policy allows privilege escalation")
 _SCOPED_ESCALATION: Final = replace(_ESCALATION, level=SeverityLevel.HIGH)
 _DATA_ACCESS: Final = build_severity("A-DATA", SeverityLevel.HIGH, "data can be read from any resource")
-_DECRYPTION: Final = replace(_DATA_ACCESS, controls=("KMS.1", "KMS.2"))
 _SERVICE_WILDCARD: Final = build_severity(
     "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
 )
@@ -166,15 +164,16 @@ def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -
     return severities or ([_NARROWER] if lost else [])
 
 
-def classify_managed_policies(resource_type: str, before: Any, after: Any) -> list[Severity]:
+def classify_managed_policies(resource_type: str, change: Difference) -> list[Severity]:
     """Classify the differences between two lists of managed policy ARNs."""
-    recorded, live = _to_string_set(before), _to_string_set(after)
+    recorded, live = _to_string_set(change.expected), _to_string_set(change.live)
+    detached = recorded - _to_string_set((change.parent or change).live)
     severities = []
     for arn in live - recorded:
         name = arn.rsplit("/", 1)[-1]
-        if any(_includes_policy(detached, arn) for detached in recorded - live):
-            continue
-        if name in _MANAGED_POLICY_RULES:
+        if any(_includes_policy(wider, arn) for wider in detached):
+            severities.append(_NARROWER)
+        elif name in _MANAGED_POLICY_RULES:
             severities.append(_MANAGED_POLICY_RULES[name])
         elif resource_type == "AWS::IAM::User":
             severities.append(_USER_POLICY)
@@ -214,17 +213,17 @@ def _classify_identity_policy(
     if added and (level := classify_new_escalation(recorded, live)):
         yield _ESCALATION if level is _ESCALATION.level else _SCOPED_ESCALATION
     for statement in added:
-        levels = find_access_levels(statement)
-        if levels == {AccessLevel.METADATA}:
-            yield _GRANTS[AccessLevel.METADATA]
-        elif AccessLevel.READ in levels and applies_to_all_resources(statement):
-            yield _DECRYPTION if matches_action(statement, "kms:decrypt") else _DATA_ACCESS
+        level, is_wide = find_access_level(statement), applies_to_all_resources(statement)
+        if level is AccessLevel.METADATA:
+            yield _GRANTS[level]
         elif any(action.endswith(":*") for action in get_actions(statement)):
             yield _SERVICE_WILDCARD
+        elif is_wide and level is AccessLevel.READ:
+            yield _DATA_ACCESS
         elif resource_type == "AWS::IAM::User":
             yield _USER_POLICY
         else:
-            severity, is_wide = _GRANTS[max(levels)], applies_to_all_resources(statement)
+            severity = _GRANTS[level]
             yield replace(severity, reason=f"{severity.reason}, on all resources") if is_wide else severity
 
 
@@ -259,7 +258,7 @@ def _classify_resource_policy(
             recorded, statement, _SOURCE_CONDITION_KEYS
         ):
             yield _CONFUSED_DEPUTY
-        elif (level := max(find_access_levels(statement))) is AccessLevel.METADATA:
+        elif (level := find_access_level(statement)) is AccessLevel.METADATA:
             yield _RESOURCE_METADATA
         elif (
             resource_type == "AWS::S3::BucketPolicy"
@@ -296,7 +295,7 @@ def _denies_everything(statement: Statement) -> bool:
 
 def _classify_public_statement(resource_type: str, statement: Statement) -> Severity:
     if resource_type == "AWS::S3::BucketPolicy":
-        return _PUBLIC_WRITE if max(find_access_levels(statement)) > AccessLevel.READ else _PUBLIC_READ
+        return _PUBLIC_WRITE if find_access_level(statement) > AccessLevel.READ else _PUBLIC_READ
     control = _PUBLIC_CONTROLS.get(resource_type)
     return replace(_PUBLIC_POLICY, controls=(control,) if control else ())
 

@@ -42,7 +42,7 @@ _PROTECTION: Final = compile_words(
     "audit (?:query|flow|connection)_log[a-z]* backups? snapshots? scan(?:ning)? firewall waf approval "
     "acceptance revocation restrictions? non_root vpc_routing cognito_options saml_options jwt_options "
     "client_connect manage_master_(?:user_)?password ocsp fips read_?only_root sasl dnssec "
-    "client_certificate_id"
+    "client_certificate_id private_access"
 )
 _PROTECTION_NAME: Final = compile_words(
     "guardrail_(?:identifier|version)$ security_configuration$ option_group_name$ web_acl_id$ "
@@ -50,13 +50,13 @@ _PROTECTION_NAME: Final = compile_words(
 )
 """Names that select a set of protections, so that any other value may be weaker."""
 _RESTRICTION: Final = compile_words(
-    "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids"
+    "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids ^vpc_(?:config|options)"
 )
 """Lists that allow everything when they are empty."""
 _LOG: Final = compile_words("logs? logging")
 _LOG_SWITCH: Final = compile_words(
     "(?:logs|logging|log|enabled|config|configuration|policy|arn|group|group_name|bucket|bucket_name)$ "
-    "(?:destinations?|location|role|uri)$"
+    "(?:destinations?|location|role|uri|level)$"
 )
 _DIAGNOSTICS: Final = compile_words(
     "debug trace verbose slow[a-z]* supplemental transformed change no disabled"
@@ -90,7 +90,7 @@ _LOCATOR: Final = re.compile(
 _FREE_TEXT: Final = compile_words("(?:value|name|id|path|schema|text)s?$")
 """Names whose values are the user's own, and so are not keywords of AWS."""
 _OFF_VALUES: Final = frozenset(
-    {"false", "disable", "disabled", "off", "none", "inactive", "paused", "suspended"}
+    {"false", "disable", "disabled", "off", "no", "none", "inactive", "paused", "suspended"}
 )
 _PUBLIC_VALUES: Final = compile_words("^public(?:_read|_read_write|_only|_and_private)?$ ^everyone$")
 _STRICT_VALUES: Final = compile_words(

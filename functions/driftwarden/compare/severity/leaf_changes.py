@@ -16,6 +16,7 @@ from driftwarden.core.model import ABSENT, Path
 
 _MAX_DEPTH: Final = 40
 _PARAMETER_FIELDS: Final = frozenset({"ParameterName", "ParameterValue"})
+_OPTION_FIELDS: Final = frozenset({"Namespace", "OptionName", "Value"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +97,8 @@ def _walk(value: Any, path: Path, depth: int) -> Iterator[tuple[Path, Any]]:
         for item in value:
             if isinstance(item, Mapping) and item.keys() == _PARAMETER_FIELDS:
                 yield (*path, str(item["ParameterName"])), item["ParameterValue"]
+            elif isinstance(item, Mapping) and item.keys() >= _OPTION_FIELDS:
+                yield (*path, str(item["Namespace"]), str(item["OptionName"])), item["Value"]
             else:
                 yield from _walk(item, (*path, "*"), depth + 1)
     else:

@@ -23,27 +23,37 @@ from driftwarden.core.model import Path, Severity, SeverityLevel
 from driftwarden.resources.schema import Shape, get_schema
 
 _SAFEGUARD: Final = compile_words(
-    "logs? logging audit encrypt[a-z]* kms guardrail web_acl security_configuration code_signing monitoring "
-    "backup dead_letter authorizer_id$ alarm_actions trusted_key_groups$ trust_store response_headers_policy "
-    "^vpc_(?:config|options)(?!_security_group_ids_element) client_certificate_id rotation"
+    "(?:logs?|logging)(?!.*level$|(?:_config_log)?_group$) audit encrypt[a-z]* kms guardrail web_acl "
+    "code_signing dead_letter (?:tls|cognito_options)(?!.*element$) (?:alarm|ok|insufficient_data)_actions "
+    "(?:security_configuration|monitoring_role_arn|authorizer_id|trusted_key_groups|trust_store_arn"
+    "|client_certificate_id|user_group_ids|data_protection_policy|response_headers_policy_id)$ "
+    "^vpc_(?:config|options)(?!_security_group_ids_element)"
 )
 """Names of fields that protect or record, whatever resource they refer to."""
 _EXEMPTION: Final = compile_words(
-    "exclu[a-z]* except[a-z]* exempt[a-z]* archive_rules disabled_standards log[a-z]*_filters? redacted"
+    "exclu[a-z]* except[a-z]* exempt[a-z]* archive_rules disabled_standards log[a-z]*_filters? redacted "
+    "not_resources"
 )
 _GRANT: Final = compile_words("permissions(?!_boundary) security_groups? members grants?")
 _CONTROL_TYPES: Final = """
 Backup::Backup* CloudTrail::* Config::* DLM::* GuardDuty::Detector Macie::Session SecurityHub::Hub
-SecurityHub::*Configuration* Shield::* WAF*WebACL WAF*RuleGroup *Firewall *FirewallPolicy *Firewall*RuleGroup
-*Guardrail *RiskConfiguration* *ScanningConfiguration
+SecurityHub::*Configuration* Shield::* WAF*WebACL WAF*Rule WAF*RuleGroup *Firewall *FirewallPolicy
+*Firewall*RuleGroup *Guardrail *RiskConfiguration* *ScanningConfiguration *BlockPublicAccess
+*BlockPublicAccessOptions Organizations::Organization
 """
 """Types that block, detect or back up more when a switch is turned on or a rule is added."""
-_CONTROL_SWITCH: Final = compile_words("(?:state|status)$ enabled? include all_supported copy_tags")
+_CONTROL_SWITCH: Final = compile_words("(?:state|status)$ enabled? include ^all copy_tags ^ebs_volumes")
 _CONTROL_LIST: Final = compile_words(
-    "(?:rules?|filters|insight_selectors|features|schedules|resources|resource_types|rule_group_references"
-    "|subnet_mappings|actions|(?:policy|filters|topics|words|lists|entities|regexes)_config)(?:_element)?$"
+    "(?:rules?|filters|insight_selectors|features|schedules|resources|(?<!compliance_)resource_types"
+    "|rule_group_references|subnet_mappings|actions|(?:policy|filters|topics|words|lists|entities|regexes)"
+    "_config)(?:_element)?$ ^predicates$"
 )
-_PERMISSIVE: Final = compile_words("allow pass none no_action")
+_CHOICE: Final = compile_words(
+    "(?:types?|mode|actions?|protocols?|policy|control|visibility|access|status|state|option|scheme|broker"
+    "|encryption|behavior|effect)$"
+)
+"""Names of fields whose values are keywords of AWS."""
+_PERMISSIVE: Final = compile_words("allow pass")
 _SCALES: Final = (
     "none low medium high",
     "none anonymize block",
@@ -53,12 +63,17 @@ _SCALES: Final = (
     "scan_on_push continuous_scan",
     "six_hours one_hour fifteen_minutes",
     "daily continuous",
+    "block_new_sharing block_all_sharing",
+    "off block_ingress block_bidirectional",
+    "consolidated_billing all",
 )
 """The keywords of `_CONTROL_TYPES`, each scale from the weakest to the strictest."""
+_STRICTER_NUMBERS: Final = {"threshold": triggers.increases, "limit": triggers.decreases}
+"""A guardrail's grounding threshold, and the request limit of a WAF rule."""
 _SECRET_REFERENCE: Final = ("arn:aws:secretsmanager:", "arn:aws:ssm:", "{{resolve:")
 _VERBS: Final = (
-    (triggers.becomes_set, "added"),
-    (triggers.becomes_unset, "removed"),
+    (triggers.becomes_set | triggers.is_added, "added"),
+    (triggers.becomes_unset | triggers.is_removed, "removed"),
     (triggers.increases, "raised"),
     (triggers.decreases, "lowered"),
     (triggers.turns_on, "turned on"),
@@ -72,21 +87,22 @@ def classify_tightening(
     """Return low if one of `rules` matches the opposite change, medium if only the names say so, or None."""
     if is_masked(leaf.before) or is_masked(leaf.after):
         return None
-    # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
     path = leaf.added_at or leaf.path
     known = _get_schema_prefix(resource_type, path)
-    name = next((step for step in reversed(known) if step != "*"), "a setting")
+    # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
+    name = ".".join([str(step) for step in known if step != "*"][-2:]) or "the resource"
     verb = next((verb for trigger, verb in _VERBS if trigger(leaf.before, leaf.after)), "tightened")
-    reason = (
-        f"stricter than the template: {name} was {'extended' if leaf.added_at and path[-1] == '*' else verb}"
-    )
+    subject = name if known == path and "*" not in path[-1:] else f"an entry of {name}"
+    reason = f"stricter than the template: {subject} was {verb}"
     for rule in rules:
         if rule.when.is_directed and rule.when(leaf.after, leaf.before):
             return Severity(level=SeverityLevel.LOW, reason=reason, rule=rule.id)
-    is_stricter = _moves_to_secret_store(leaf) or (
-        (known == path or not rules) and not is_weakening(leaf) and _is_stricter(leaf, resource_type)
-    )
-    return Severity(level=SeverityLevel.MEDIUM, reason=reason, rule="G5") if is_stricter else None
+    is_free_text = known != path or (is_name(leaf.before) and is_name(leaf.after))
+    is_doubtful = is_free_text and not all(rule.when.is_directed for rule in rules)
+    is_weaker = is_doubtful or is_weakening(leaf) or shortens_retention(leaf)
+    if _moves_to_secret_store(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
+        return Severity(level=SeverityLevel.MEDIUM, reason=reason, rule="G5")
+    return None
 
 
 def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
@@ -103,8 +119,8 @@ def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
     if is_narrower(leaf.before, leaf.after) and "/" in leaf.before and "*" not in leaf.before:
         # The address ranges of a security service can also be those that it blocks.
         return not matches_types(resource_type, SECURITY_TYPES)
-    if is_name(leaf.after) and not is_off(leaf.before) and not get_keyword(leaf.before):
-        return False  # An added name can have either effect.
+    if is_name(leaf.after) and not (is_off(leaf.before) or (is_name(leaf.before) and _CHOICE.search(names))):
+        return False  # A name can have either effect, even if it reads like a keyword.
     return is_weakening(reverse) or (not is_unset(leaf.before) and shortens_retention(reverse))
 
 
@@ -112,8 +128,9 @@ def _strengthens_control(leaf: LeafChange) -> bool:
     before, after = get_keyword(leaf.before), get_keyword(leaf.after)
     if any(after in scale[scale.index(before) + 1 :] for scale in map(str.split, _SCALES) if before in scale):
         return True
-    is_switch = _CONTROL_SWITCH.search(to_snake_case(map(str, leaf.path[-1:])))
-    return bool(is_switch) and triggers.turns_on(leaf.before, leaf.after)
+    name = to_snake_case(map(str, leaf.path[-1:]))
+    trigger = triggers.turns_on if _CONTROL_SWITCH.search(name) else _STRICTER_NUMBERS.get(name)
+    return trigger is not None and trigger(leaf.before, leaf.after)
 
 
 def _moves_to_secret_store(leaf: LeafChange) -> bool:

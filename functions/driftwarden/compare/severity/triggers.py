@@ -85,6 +85,11 @@ def _is_less(first: Any, second: Any) -> bool:
     return low is not None and high is not None and low < high
 
 
+def _is_new_member(before: Any, after: Any) -> bool:
+    adds_tls = str(after).startswith("https") and str(after).replace("https", "http", 1) == before
+    return not (is_unset(after) or after is False or adds_tls or is_narrower(before, after))
+
+
 def _is_downgrade(before: Any, after: Any) -> bool:
     """Compare versions of the same product, such as `8.0.35` or `python3.13`."""
     old, new = (re.fullmatch(r"(\D*)(\d.*)", str(value)) for value in (before, after))
@@ -102,7 +107,7 @@ becomes_unset = Trigger("is removed", lambda old, new: is_unset(new) and not is_
 is_added = Trigger("is added, even if empty", lambda old, new: old is ABSENT and new is not ABSENT)
 is_removed = Trigger("is removed, even if empty", lambda old, new: new is ABSENT and old is not ABSENT)
 # To replace a member of a set is to remove one and add another, so it is rated by its unsafe half.
-gains_value = Trigger("is added or replaced", lambda old, new: not (is_unset(new) or is_narrower(old, new)))
+gains_value = Trigger("is added or replaced", _is_new_member)
 loses_value = Trigger("is removed or replaced", lambda old, new: not is_unset(old))
 decreases = Trigger("decreases", lambda old, new: _is_less(new, old), safest=math.inf)
 increases = Trigger("increases", _is_less, safest=-math.inf)

@@ -200,10 +200,12 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         state, since, transitions = FindingState.NEW, now, (*transitions, now)
     elif previous.digest != finding.digest:
         state, since, transitions = FindingState.CHANGED, now, (*transitions, now)
-    alerted = previous.alerted
-    if alerted and alerted.level is previous.level and previous.release != finding.release:
-        # Nothing happened in AWS if only the rules of a new release rate the value differently.
-        alerted = replace(alerted, level=finding.level) if alerted.digest == finding.digest else alerted
+    alerted, last_alerted = previous.alerted, previous.last_alerted
+    is_rerated = previous.release != finding.release and previous.level is not finding.level
+    if is_rerated and alerted and (alerted.level, alerted.digest) == (previous.level, finding.digest):
+        # Nothing happened in AWS if only the rules of a new release rate the value differently. The
+        # reminder interval restarts, because the shorter one of a higher level may have passed already.
+        alerted, last_alerted = replace(alerted, level=finding.level), last_alerted and now
     return replace(
         finding,
         state=state,
@@ -211,7 +213,7 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         transitions=transitions,
         first_seen=previous.first_seen if previous.is_open else now,
         count=previous.count + 1,
-        last_alerted=previous.last_alerted,
+        last_alerted=last_alerted,
         alerted=alerted,
         unconfirmed_by=previous.unconfirmed_by,
         delivered=previous.delivered,

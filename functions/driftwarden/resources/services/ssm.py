@@ -161,6 +161,7 @@ PARAMETER = ResourceType(
 DOCUMENT = ResourceType(
     name="AWS::SSM::Document",
     properties={
+        "Content": Prop(never_defaulted=True, evidence="GetDocument reference: returns the stored content"),
         "DocumentFormat": Prop(
             normalize=lambda _: "JSON",
             evidence="GetDocument reference: returns the requested format, JSON by default",

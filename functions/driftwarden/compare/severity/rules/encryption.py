@@ -211,6 +211,14 @@ RULES: Final = (
         reason="clients receive a different certificate",
     ),
     BuiltinRule(
+        id="E-CERT",
+        types="CertificateManager::Certificate RDS::DBInstance DocDB::DBInstance",
+        paths="KeyAlgorithm CACertificateIdentifier",
+        when=triggers.becomes("RSA_1024", "rds-ca-2015", "rds-ca-2019"),
+        level=SeverityLevel.HIGH,
+        reason="the certificate is weak or has expired",
+    ),
+    BuiltinRule(
         id="E-DB-PARAMS",
         types="RDS::DBCluster RDS::DBInstance DocDB::DBCluster Neptune::DBCluster Redshift::Cluster",
         paths="*ParameterGroupName",
