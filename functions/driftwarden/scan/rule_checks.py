@@ -44,11 +44,9 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
 def list_rule_ids() -> frozenset[str]:
     """Return the ids of the built-in severity rules."""
     # Imported lazily because there are many rules and most scans find no drift.
-    from driftwarden.compare.severity.deletions import DELETION_RULES
     from driftwarden.compare.severity.rules import RULES
 
-    ids = {item.rule for item in list_coded_severities()}
-    return frozenset({*ids, *(rule.id for rule in RULES), *(row[1] for row in DELETION_RULES)})
+    return frozenset({*(item.rule for item in list_coded_severities()), *(rule.id for rule in RULES)})
 
 
 def list_coded_severities() -> list[Severity]:

@@ -5,14 +5,21 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from driftwarden.core.model import DeletedResource, SeverityLevel
 from tests.support.scanners import make_record, scan_offline
 
-LINES = Path(__file__).with_name("harmful_changes.txt").read_text(encoding="utf-8").splitlines()
-CASES = [line.split(" | ") for line in LINES if line and not line.startswith("#")]
+
+def read_cases(name: str) -> list[list[str]]:
+    lines = Path(__file__).with_name(name).read_text(encoding="utf-8").splitlines()
+    return [line.split(" | ") for line in lines if line and not line.startswith("#")]
+
+
+CASES = read_cases("harmful_changes.txt")
+PROTECTIONS = read_cases("protections.txt")
 
 
 def build_properties(path: str, text: str) -> Any:
@@ -26,7 +33,9 @@ def build_properties(path: str, text: str) -> Any:
 def rate(kind: str, path: str, deployed: str, live: str) -> list[SeverityLevel]:
     declared = build_properties(path, deployed)
     record = make_record(kind, declared, declared)
-    (report,) = scan_offline((record, build_properties(path, live)), strict=True, undeclared="drift")
+    # That step probes the raw responses, which an offline scan does not have.
+    with patch("driftwarden.scan.resource.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
+        (report,) = scan_offline((record, build_properties(path, live)), strict=True, undeclared="drift")
     return [finding.severity.level for finding in report.findings]
 
 
@@ -36,10 +45,51 @@ def test_harmful_edit_is_rated_high_enough(case: list[str]) -> None:
     assert any(level.rank <= SeverityLevel(floor).rank for level in rate(*edit))
 
 
+@pytest.mark.sweep(3)
+@pytest.mark.parametrize("case", PROTECTIONS, ids=[f"{case[2]}.{case[3]}" for case in PROTECTIONS])
+def test_protection_is_rated_in_both_directions(case: list[str]) -> None:
+    floor, opposite, kind, path, safe, unsafe = case
+    assert any(level.is_at_least(SeverityLevel(floor)) for level in rate(kind, path, safe, unsafe))
+    if opposite == "stricter":
+        assert not any(level.is_at_least(SeverityLevel.HIGH) for level in rate(kind, path, unsafe, safe))
+
+
+SECRET = "q8Zr-41vLx0-Tt7b"
+
+
+@pytest.mark.parametrize(
+    ("deployed", "live", "is_new"),
+    [
+        ({}, {"db_password": SECRET}, True),
+        ({"db_password": "first-Pa55"}, {"db_password": SECRET}, True),
+        ({"db": "pg://db/shop"}, {"db": f"pg://app:{SECRET}@db/shop"}, True),
+        ({"run": f"app --password={SECRET} -v"}, {"run": f"app --password={SECRET} -q"}, False),
+        ({"db_password": SECRET}, {}, False),
+        ({}, {"db_password": "arn:aws:secretsmanager:eu-west-1:111122223333:secret:db"}, False),
+        ({}, {"db_password": "/shop/db/password"}, False),
+        ({}, {"use_token": "true"}, False),
+    ],
+)
+def test_only_a_new_plaintext_credential_is_high(deployed: Any, live: Any, is_new: bool) -> None:
+    record = make_record("ApiGateway::Stage", {"Variables": {"stage": "prod", **deployed}})
+    (report,) = scan_offline((record, {"Variables": {"stage": "prod", **live}}), strict=True)
+    (finding,) = report.findings
+    expected = ("S-PLAINTEXT", SeverityLevel.HIGH) if is_new else ("G5", SeverityLevel.MEDIUM)
+    assert (finding.severity.rule, finding.severity.level) == expected
+    assert SECRET not in repr(report)
+
+
 @pytest.mark.parametrize(
     ("kind", "path", "default", "harmful", "level"),
     [
         ("Athena::WorkGroup", "State", '"ENABLED"', '"DISABLED"', "high"),
+        (
+            "CertificateManager::Certificate",
+            "CertificateTransparencyLoggingPreference",
+            '"ENABLED"',
+            '"DISABLED"',
+            "high",
+        ),
         ("Cognito::IdentityPool", "AllowClassicFlow", "false", "true", "high"),
         ("Cognito::UserPoolClient", "EnableTokenRevocation", "true", "false", "high"),
         ("EC2::TransitGateway", "AutoAcceptSharedAttachments", '"disable"', '"enable"', "high"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import lru_cache
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
@@ -23,7 +23,7 @@ from driftwarden.compare.severity.policies import extract_statements, iter_condi
 from driftwarden.compare.severity.rule import BuiltinRule, filter_controls
 from driftwarden.compare.severity.rules import get_severity_rules
 from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
-from driftwarden.compare.severity.security_groups import classify_egress, classify_ingress
+from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.core.difference import Difference
@@ -44,6 +44,7 @@ _INLINE_RULE_CLASSIFIERS: Final = {
 _STANDALONE_RULE_CLASSIFIERS: Final = {
     "AWS::EC2::SecurityGroupIngress": classify_ingress,
     "AWS::EC2::SecurityGroupEgress": classify_egress,
+    "AWS::EC2::NetworkAclEntry": classify_acl_entry,
 }
 _TAG_CONDITIONS: Final = (
     "aws:resourcetag/",
@@ -93,7 +94,7 @@ def classify_change(
     Args:
         change: The change to classify.
         resource_type: CloudFormation type name.
-        declared: The resource's baseline, needed for standalone security group rules.
+        declared: The resource's baseline, needed for standalone traffic rules and session policies.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
     if change.path[1:] and (
@@ -159,7 +160,7 @@ def _explain_mismatch(change: Difference, severity: Severity) -> Severity:
 def classify_access_change(
     change: Difference, resource_type: str, declared: Properties
 ) -> list[Severity] | None:
-    """Classify a change to security group rules, event selectors or policies. Return None for others."""
+    """Classify a change to traffic rules, event selectors or policies. Return None for other changes."""
     name = str(change.path[0]) if change.path else ""
     if (
         resource_type == "AWS::EC2::SecurityGroup"
@@ -167,12 +168,10 @@ def classify_access_change(
         and len(change.path) == 1
     ):
         return _INLINE_RULE_CLASSIFIERS[name](change.expected, change.live)
-    if resource_type in _STANDALONE_RULE_CLASSIFIERS and len(change.path) == 1:
-        recorded = {**declared, **_to_properties(name, change.expected)}
-        live = {key: item for key, item in declared.items() if key != name} | _to_properties(
-            name, change.live
-        )
-        return _STANDALONE_RULE_CLASSIFIERS[resource_type](recorded, live)
+    if resource_type in _STANDALONE_RULE_CLASSIFIERS and name:
+        rule = to_plain_text(declared)
+        sides = (replace_value(rule, change.path, side) for side in (change.expected, change.live))
+        return _STANDALONE_RULE_CLASSIFIERS[resource_type](*sides)
     if (
         resource_type.startswith("AWS::CloudTrail::")
         and name.endswith("EventSelectors")
@@ -184,10 +183,6 @@ def classify_access_change(
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
         return classify_managed_policies(resource_type, change)
     return classify_policies(resource_type, change.path, change.expected, change.live)
-
-
-def _to_properties(name: str, value: Any) -> dict[str, Any]:
-    return {} if value is ABSENT else {name: value}
 
 
 @lru_cache(maxsize=4096)

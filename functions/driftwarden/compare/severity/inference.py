@@ -42,7 +42,8 @@ _PROTECTION: Final = compile_words(
     "audit (?:query|flow|connection)_log[a-z]* backups? snapshots? scan(?:ning)? firewall waf approval "
     "acceptance revocation restrictions? non_root vpc_routing cognito_options saml_options jwt_options "
     "client_connect manage_master_(?:user_)?password ocsp fips read_?only_root sasl dnssec "
-    "client_certificate_id private_access"
+    "client_certificate_id private_access default_root_object managed_actions software_update "
+    "auto_patch"
 )
 _PROTECTION_NAME: Final = compile_words(
     "guardrail_(?:identifier|version)$ security_configuration$ option_group_name$ web_acl_id$ "
@@ -56,7 +57,7 @@ _RESTRICTION: Final = compile_words(
 _LOG: Final = compile_words("logs? logging")
 _LOG_SWITCH: Final = compile_words(
     "(?:logs|logging|log|enabled|config|configuration|policy|arn|group|group_name|bucket|bucket_name)$ "
-    "(?:destinations?|location|role|uri|level)$"
+    "(?:destinations?|location|role|uri|level|driver)$"
 )
 _DIAGNOSTICS: Final = compile_words(
     "debug trace verbose slow[a-z]* supplemental transformed change no disabled"
@@ -103,7 +104,7 @@ _UNSAFE_VALUES: Final = compile_words("plaintext ^ftp$ ^public_read ^everyone$")
 SECURITY_TYPES: Final = """
 AccessAnalyzer::* Backup::* CloudTrail::* Config::* Detective::* FMS::* GuardDuty::* Inspector* Macie::*
 LakeFormation::* Organizations::* RAM::* RolesAnywhere::* SSO::* SecurityHub::* SecurityLake::*
-Shield::* WAF* *Verified* *Firewall* *Authorizer *BlockPublicAccess* *Guardrail* *NetworkAclEntry
+Shield::* WAF* *Verified* *Firewall* *Authorizer *BlockPublicAccess* *Guardrail*
 *MFADevice *RiskConfiguration* *ScanningConfiguration Logs::AccountPolicy Logs::MetricFilter Logs::Transformer
 """
 

@@ -59,8 +59,6 @@ def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement])
     """Return the candidates, each reduced to the actions and resources that `others` do not cover."""
     others, uncovered = list(others), []
     for statement in candidates:
-        if any(_covers(other, statement) for other in others):
-            continue
         similar = [other for other in others if _covers_requests(other, statement)]
         for part in _split(statement, "Resource") if similar else [statement]:
             wider = [other for other in similar if _covers_element(other, part, "Resource")]
@@ -176,14 +174,8 @@ def _is_fixed(key: str, value: Any) -> bool:
     return "*" not in text
 
 
-def _covers(wide: Statement, narrow: Statement) -> bool:
-    """Return whether `wide` applies to everything that `narrow` does. Returns False when uncertain."""
-    elements = (_covers_element(wide, narrow, element) for element in ("Action", "Resource"))
-    return _covers_requests(wide, narrow) and all(elements)
-
-
 def _covers_requests(wide: Statement, narrow: Statement) -> bool:
-    """Compare everything but actions and resources."""
+    """Return whether `wide` has the effect of `narrow` for all of its callers. False when uncertain."""
     return (
         wide.get("Effect") == narrow.get("Effect")
         and _covers_principals(wide, narrow)

@@ -1,4 +1,4 @@
-"""Classify changes to security group rules by the traffic that they allow."""
+"""Classify changes to security group rules and network ACL entries by the traffic that they allow."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ _RISKY_PORTS: Final = (
     *(8080, 8088, 8888, 9200, 9300),
 )
 _EXTRA_RISKY_PORTS: Final = (
-    *(1521, 1522, 2483, 2484, 5439, 5984, 6379, 7199, 8182, 9042, 9160, 11211, 27017, 27018),  # Databases
+    *(1521, 1522, 2483, 2484, 5439, 5984, 6379, 8182, 11211, 27017, 27018),  # Databases
+    *(7000, 7001, 7199, 9042, 9160),  # Cassandra
     *(161, 2375, 2376, 2379, 4505, 4506, 5900, 5985, 5986, 6443, 10250),  # Remote administration
     *(88, 389, 464, 636, 749, 750),  # Kerberos and LDAP
     *(137, 138, 139, 2049, 2181, 8020, 9092, 50070),  # File systems and brokers
@@ -37,10 +38,14 @@ _RISKY_PORT: Final = build_severity(
 _WEB_PORT: Final = build_severity("P-SG-WEB", SeverityLevel.HIGH, "service reachable from the internet")
 _SECOND_WEB_PORT: Final = replace(_WEB_PORT, level=SeverityLevel.MEDIUM)
 _OTHER_PORT: Final = build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
+_WIDER_ACL: Final = build_severity(
+    "P-NACL", SeverityLevel.HIGH, "the network ACL may allow more traffic", "EC2.21 CIS-5.2"
+)
 _METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")
 _NARROWER: Final = build_severity(
     "P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients"
 )
+_NARROWER_ACL: Final = replace(_NARROWER, rule=_WIDER_ACL.rule)
 _MAX_PORT: Final = 65535
 _PEER_FIELDS: Final = (
     "SourceSecurityGroupId",
@@ -89,6 +94,8 @@ class TrafficRule:
 
     def covers(self, other: TrafficRule) -> bool:
         """Return whether this rule allows all traffic that `other` allows."""
+        if self.has_masked_port:
+            return self == other
         return (
             self.protocol in ("-1", other.protocol)
             and self.from_port <= other.from_port
@@ -117,6 +124,25 @@ def classify_egress(before: Any, after: Any) -> list[Severity]:
     return _classify_not_widened(old_rules, new_rules)
 
 
+def classify_acl_entry(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Severity]:
+    """Classify a change to a network ACL entry. An entry that denies traffic is stricter if it is wider."""
+    if is_masked(str(before)) or before.get("Icmp") != after.get("Icmp"):
+        return [_WIDER_ACL]
+    old, new = (
+        TrafficRule.from_properties(
+            {
+                "IpProtocol": entry.get("Protocol", ""),
+                "CidrIp": entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
+                **{f"{end}Port": port for end, port in (entry.get("PortRange") or {}).items()},
+            }
+        )
+        for entry in (before, after)
+    )
+    was_deny, is_deny = (str(entry.get("RuleAction")).lower() == "deny" for entry in (before, after))
+    is_stricter = (not was_deny or new.covers(old)) if is_deny else (not was_deny and old.covers(new))
+    return [_NARROWER_ACL if is_stricter else _WIDER_ACL]
+
+
 def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
     if not rule.is_public:
         return _WIDER_INGRESS
@@ -140,8 +166,7 @@ def _classify_not_widened(
 
 
 def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
-    known = [rule for rule in old_rules if not rule.has_masked_port]
-    return [rule for rule in new_rules if not any(other.covers(rule) for other in known)]
+    return [rule for rule in new_rules if not any(other.covers(rule) for other in old_rules)]
 
 
 def _parse_rules(value: Any) -> list[TrafficRule]:

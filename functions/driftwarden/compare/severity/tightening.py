@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -100,7 +101,7 @@ def classify_tightening(
     is_free_text = known != path or (is_name(leaf.before) and is_name(leaf.after))
     is_doubtful = is_free_text and not all(rule.when.is_directed for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf) or shortens_retention(leaf)
-    if _moves_to_secret_store(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
+    if _is_safer_text(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
         return Severity(level=SeverityLevel.MEDIUM, reason=reason, rule="G5")
     return None
 
@@ -133,9 +134,16 @@ def _strengthens_control(leaf: LeafChange) -> bool:
     return trigger is not None and trigger(leaf.before, leaf.after)
 
 
-def _moves_to_secret_store(leaf: LeafChange) -> bool:
-    was_plain = is_name(leaf.before) and not leaf.before.startswith(("arn:", "{{", "http"))
-    return was_plain and str(leaf.after).startswith(_SECRET_REFERENCE) and "Variables" in leaf.path
+def _is_safer_text(leaf: LeafChange) -> bool:
+    """Match a credential that leaves a URL or moves to a secret store, and a pattern that is anchored."""
+    if not isinstance(leaf.before, str) or leaf.before == leaf.after:
+        return False
+    was_plain = "Variables" in leaf.path and not leaf.before.startswith(("arn:", "{{", "http"))
+    return bool(
+        (was_plain and str(leaf.after).startswith(_SECRET_REFERENCE))
+        or leaf.after == re.sub(r"^(\w+://)[^/@]+@", r"\1", leaf.before)
+        or (leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{leaf.before}$")
+    )
 
 
 def _get_schema_prefix(resource_type: str, path: Path) -> Path:

@@ -21,11 +21,13 @@ _MANAGEMENT: Final = ("eventCategory", "Equals", "Management")
 
 def classify_selectors(before: Any, after: Any) -> list[Severity]:
     """Rate a change to basic or advanced event selectors. Without any, all management events are logged."""
+    if is_masked(str(before)):
+        return [_FEWER_EVENTS]
     recorded, live = (
         [*_iter_filters(side)] for side in (list_or_empty(before) or [{}], list_or_empty(after))
     )
     is_kept = all(any(new <= old for new in live) for old in recorded)
-    return [_MORE_EVENTS if is_kept and not is_masked(str(before)) else _FEWER_EVENTS]
+    return [_MORE_EVENTS if is_kept else _FEWER_EVENTS]
 
 
 def _iter_filters(selectors: list[Any]) -> Iterator[set[tuple[str, ...]]]:

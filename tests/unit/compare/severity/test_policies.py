@@ -97,7 +97,15 @@ class TestIdentityPolicy:
             (allow(["iam:PutRolePolicy"]), "A-ESC", "critical"),
             (allow("iam:AttachRolePolicy", "arn:aws:iam::1:role/x"), "A-ESC", "high"),
             (allow(["iam:PassRole", "lambda:CreateFunction", "lambda:InvokeFunction"]), "A-ESC", "critical"),
-            (allow("s3:*"), "A-DATA", "high"),
+            (allow("s3:GetObject"), "A-DATA", "high"),
+            (allow(["ec2:DescribeRegions", "s3:ListAllMyBuckets", "sqs:ListQ*"]), "A-WIDE", "medium"),
+            (allow(["ec2:DescribeRegions", "sqs:PurgeQueue"]), "A-WIDE", "high"),
+            (allow("secretsmanager:BatchGetSecretValue"), "A-DATA", "high"),
+            (allow("ec2:DescribeInstanceAttribute"), "A-DATA", "high"),
+            (allow("lambda:ListFunctions"), "A-DATA", "high"),
+            (allow("ec2:Describe*"), "A-DATA", "high"),
+            (allow("ec2:DescribeWhatIsNotReleasedYet"), "A-WIDE", "high"),
+            (allow("*:List*"), "A-WIDE", "high"),
             (allow("sqs:*"), "A-SVCWILD", "high"),
             (allow("sqs:SendMessage", "arn:aws:sqs:us-east-1:1:q"), "A-WIDE", "high"),
             (allow(["iam:PassRole"]), "A-WIDE", "high"),
@@ -107,6 +115,14 @@ class TestIdentityPolicy:
         self, statement: Any, rule: str, level: str
     ) -> None:
         assert classify("IAM::Policy", [], [statement]) == (rule, level)
+
+    def test_only_the_new_actions_of_a_statement_are_rated(self) -> None:
+        before, after = allow("s3:GetObject"), allow(["s3:GetObject", "ec2:DescribeRegions"])
+        assert classify("IAM::Policy", [before], [after]) == ("A-WIDE", "medium")
+
+    def test_masked_resource_does_not_cover_other_resources(self) -> None:
+        before, after = allow("iam:PutRolePolicy", "***"), allow("iam:PutRolePolicy")
+        assert classify("IAM::Policy", [before], [after]) == ("A-ESC", "critical")
 
     def test_added_inline_admin_policy_is_critical(self) -> None:
         inline = [{"PolicyName": "x", "PolicyDocument": {"Statement": [allow("*")]}}]
@@ -136,7 +152,7 @@ class TestIdentityPolicy:
 
     def test_existing_escalation_path_is_not_reported(self) -> None:
         existing = allow(["iam:PassRole", "lambda:*"])
-        assert classify("IAM::Policy", [existing], [existing, allow("sqs:ListQueues")]) == ("A-WIDE", "high")
+        assert classify("IAM::Policy", [existing], [existing, allow("sqs:PurgeQueue")]) == ("A-WIDE", "high")
 
     def test_unconditional_deny_blocks_escalation(self) -> None:
         deny = {"Effect": "Deny", "Action": "iam:*", "Resource": "*"}

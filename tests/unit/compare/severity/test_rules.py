@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.severity.classify import STRICTER_REASON, StackClassifier, classify_change
+from driftwarden.compare.severity.classify import StackClassifier, classify_change
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Severity, SeverityLevel
@@ -49,7 +49,7 @@ WEAKENING_CASES = [
         "E-TLS-LOW",
         "high",
     ),
-    ("KMS::Key", "EnableKeyRotation", True, False, "E-KMS-ROT", "medium"),
+    ("KMS::Key", "EnableKeyRotation", True, False, "E-KMS-ROT", "high"),
     ("KMS::Key", "Enabled", True, False, "E-KMS-OFF", "high"),
     ("SQS::Queue", "KmsMasterKeyId", "alias/shop", "alias/aws/sqs", "E-KEY-AWS", "high"),
     ("Events::Rule", "State", "ENABLED", "DISABLED", "B-SCHED", "high"),
@@ -74,14 +74,15 @@ def test_weakened_setting_has_expected_severity(
 
 
 # Reversing these changes matches a rule too, so the result is not "stricter than the template".
-SYMMETRIC_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
-REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in SYMMETRIC_RULES]
+UNDIRECTED_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
+REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in UNDIRECTED_RULES]
 
 
 @pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), REVERSIBLE_CASES, ids=str)
 def test_reverse_change_is_low(kind: str, path: str, state: Any, aws: Any, rule: str, level: str) -> None:
     result = classify(kind, tuple(path.split(".")), aws, state)
-    assert (result.level, result.reason) == (SeverityLevel.LOW, STRICTER_REASON)
+    assert result.level is SeverityLevel.LOW
+    assert result.reason.startswith("stricter than the template: ")
 
 
 def test_removed_object_is_classified_by_its_fields() -> None:

@@ -74,7 +74,7 @@ RULES: Final = (
         types="KMS::Key",
         paths="EnableKeyRotation",
         when=triggers.turns_off,
-        level=SeverityLevel.MEDIUM,
+        level=SeverityLevel.HIGH,
         reason="the key no longer rotates",
         controls="KMS.4 CIS-3.6",
     ),
