@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import re
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.handlers.alerts.memory_aws import CALLER
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
@@ -139,6 +141,8 @@ def test_finding_that_only_an_upgrade_rates_higher_is_not_alerted_again(
     history = json.loads(stack.objects[key := stack.get_key(HISTORY)])
     (finding,) = history["findings"]
     finding["level"] = finding["alerted"]["level"] = "medium"
+    # No reminder is due yet for a medium finding, but one would be for a high one.
+    finding["last_alerted"] = format_timestamp(datetime.now(UTC) - timedelta(days=3))
     finding["release"] = finding["release"] if release is None else release
     stack.objects[key] = json.dumps(history).encode()
     assert [alert["kind"] for alert in stack.scan(only="Queue") + stack.scan() + stack.scan()] == kinds

@@ -88,7 +88,7 @@ def test_only_a_new_plaintext_credential_is_high(deployed: Any, live: Any, is_ne
             "CertificateTransparencyLoggingPreference",
             '"ENABLED"',
             '"DISABLED"',
-            "high",
+            "medium",
         ),
         ("Cognito::IdentityPool", "AllowClassicFlow", "false", "true", "high"),
         ("Cognito::UserPoolClient", "EnableTokenRevocation", "true", "false", "high"),

@@ -194,14 +194,10 @@ def get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...
 def _classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
     """Return the highest matching severity, or else an inferred one. A stricter value is at most medium."""
     rules = get_rules_for_path(resource_type, leaf.path)
-    matching = [rule for rule in rules if rule.when(leaf.before, leaf.after)]
-    severities = [rule.severity for rule in matching]
-    if not any(rule.when.is_directed for rule in matching) and (
-        stricter := classify_tightening(leaf, resource_type, rules)
-    ):
-        severities = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)] or [
-            stricter
-        ]
+    severities = [rule.severity for rule in rules if rule.when(leaf.before, leaf.after)]
+    if stricter := classify_tightening(leaf, resource_type, rules):
+        minor = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)]
+        severities = minor or [stricter]
     inferred = (infer_severity(part, resource_type) for part in (leaf, *split_document(leaf)))
     return min(severities or filter(None, inferred), key=_get_rank, default=_DEFAULT_SEVERITY)
 

@@ -78,7 +78,7 @@ def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], S
 def classify_new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> SeverityLevel | None:
     """Return the highest level among added or widened escalation paths, or None if there are none."""
     # A masked resource reads like a wildcard, which would make a new path look old.
-    known = [item for item in before if not (is_allow(item) and any(map(is_masked, get_resources(item))))]
+    known = [item for item in before if not (is_allow(item) and is_masked(get_resources(item)))]
     old_paths, new_paths = find_escalations(known), find_escalations(after)
     new_levels: Iterable[SeverityLevel] = (
         level

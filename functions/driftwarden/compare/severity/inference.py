@@ -33,8 +33,8 @@ _PUBLIC: Final = compile_words(
 )
 _EXPOSURE: Final = compile_words(
     "public(?!_keys?) internet external(?!_id) insecure privileged? root_access admin(?:istrator)? "
-    "auto_accept cross_account bypass remote_access ssh data_trace docker_access host_network visible_to_all "
-    "ignore_(?:client_)?certificate pull_request_preview"
+    "auto_accept cross_account bypass remote_access ssh data_trace docker_access host_network "
+    "visible_to_all ignore_(?:client_)?certificate pull_request_preview"
 )
 _PROTECTION: Final = compile_words(
     "encrypt[a-z]* tls ssl https auth(?:entication|orization|orizer)? mfa secure security(?!_groups?) "
@@ -42,8 +42,7 @@ _PROTECTION: Final = compile_words(
     "audit (?:query|flow|connection)_log[a-z]* backups? snapshots? scan(?:ning)? firewall waf approval "
     "acceptance revocation restrictions? non_root vpc_routing cognito_options saml_options jwt_options "
     "client_connect manage_master_(?:user_)?password ocsp fips read_?only_root sasl dnssec "
-    "client_certificate_id private_access default_root_object managed_actions software_update "
-    "auto_patch"
+    "client_certificate_id private_access default_root_object managed_actions software_update auto_patch"
 )
 _PROTECTION_NAME: Final = compile_words(
     "guardrail_(?:identifier|version)$ security_configuration$ option_group_name$ web_acl_id$ "
@@ -51,7 +50,8 @@ _PROTECTION_NAME: Final = compile_words(
 )
 """Names that select a set of protections, so that any other value may be weaker."""
 _RESTRICTION: Final = compile_words(
-    "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids ^vpc_(?:config|options)"
+    "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids "
+    "^vpc_(?:config|options)"
 )
 """Lists that allow everything when they are empty."""
 _LOG: Final = compile_words("logs? logging")

@@ -126,7 +126,7 @@ def classify_egress(before: Any, after: Any) -> list[Severity]:
 
 def classify_acl_entry(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Severity]:
     """Classify a change to a network ACL entry. An entry that denies traffic is stricter if it is wider."""
-    if is_masked(str(before)) or before.get("Icmp") != after.get("Icmp"):
+    if is_masked(before) or before.get("Icmp") != after.get("Icmp"):
         return [_WIDER_ACL]
     old, new = (
         TrafficRule.from_properties(

@@ -19,7 +19,7 @@ from driftwarden.compare.severity.inference import (
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
 from driftwarden.compare.severity.rule import BuiltinRule, matches_types
-from driftwarden.compare.severity.values import is_masked, is_narrower, is_unset
+from driftwarden.compare.severity.values import is_masked, is_narrower, is_unset, to_text
 from driftwarden.core.model import Path, Severity, SeverityLevel
 from driftwarden.resources.schema import Shape, get_schema
 
@@ -71,7 +71,10 @@ _SCALES: Final = (
 """The keywords of `_CONTROL_TYPES`, each scale from the weakest to the strictest."""
 _STRICTER_NUMBERS: Final = {"threshold": triggers.increases, "limit": triggers.decreases}
 """A guardrail's grounding threshold, and the request limit of a WAF rule."""
-_SECRET_REFERENCE: Final = ("arn:aws:secretsmanager:", "arn:aws:ssm:", "{{resolve:")
+_SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
+_SECRET_REFERENCE: Final = Severity(
+    level=SeverityLevel.MEDIUM, reason="a variable refers to a secret", rule="G5"
+)
 _VERBS: Final = (
     (triggers.becomes_set | triggers.is_added, "added"),
     (triggers.becomes_unset | triggers.is_removed, "removed"),
@@ -86,20 +89,22 @@ def classify_tightening(
     leaf: LeafChange, resource_type: str, rules: Sequence[BuiltinRule]
 ) -> Severity | None:
     """Return low if one of `rules` matches the opposite change, medium if only the names say so, or None."""
-    if is_masked(leaf.before) or is_masked(leaf.after):
+    before, after = leaf.before, leaf.after
+    if is_masked(before) or is_masked(after) or any(rule.when.is_one_way(before, after) for rule in rules):
         return None
+    if _refers_to_secret(leaf):
+        return _SECRET_REFERENCE
     path = leaf.added_at or leaf.path
     known = _get_schema_prefix(resource_type, path)
     # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
     name = ".".join([str(step) for step in known if step != "*"][-2:]) or "the resource"
-    verb = next((verb for trigger, verb in _VERBS if trigger(leaf.before, leaf.after)), "tightened")
+    verb = next((verb for trigger, verb in _VERBS if trigger(before, after)), "tightened")
     subject = name if known == path and "*" not in path[-1:] else f"an entry of {name}"
     reason = f"stricter than the template: {subject} was {verb}"
-    for rule in rules:
-        if rule.when.is_directed and rule.when(leaf.after, leaf.before):
-            return Severity(level=SeverityLevel.LOW, reason=reason, rule=rule.id)
-    is_free_text = known != path or (is_name(leaf.before) and is_name(leaf.after))
-    is_doubtful = is_free_text and not all(rule.when.is_directed for rule in rules)
+    if opposite := next((rule for rule in rules if rule.when.is_one_way(after, before)), None):
+        return Severity(level=SeverityLevel.LOW, reason=reason, rule=opposite.id)
+    is_free_text = known != path or (is_name(before) and is_name(after))
+    is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf) or shortens_retention(leaf)
     if _is_safer_text(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
         return Severity(level=SeverityLevel.MEDIUM, reason=reason, rule="G5")
@@ -135,15 +140,16 @@ def _strengthens_control(leaf: LeafChange) -> bool:
 
 
 def _is_safer_text(leaf: LeafChange) -> bool:
-    """Match a credential that leaves a URL or moves to a secret store, and a pattern that is anchored."""
-    if not isinstance(leaf.before, str) or leaf.before == leaf.after:
-        return False
-    was_plain = "Variables" in leaf.path and not leaf.before.startswith(("arn:", "{{", "http"))
-    return bool(
-        (was_plain and str(leaf.after).startswith(_SECRET_REFERENCE))
-        or leaf.after == re.sub(r"^(\w+://)[^/@]+@", r"\1", leaf.before)
-        or (leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{leaf.before}$")
-    )
+    """Match a URL that loses its credentials, and a pattern that is anchored."""
+    text = to_text(leaf.before)
+    is_anchored = leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{text}$"
+    return is_anchored or (text != (bare := re.sub(r"^(\w+://)[^/@]+@", r"\1", text)) and leaf.after == bare)
+
+
+def _refers_to_secret(leaf: LeafChange) -> bool:
+    """Match a variable that newly names a stored secret. Naming another secret instead can be an attack."""
+    is_variable = any(str(step).endswith(("Variables", "Environment", "Secrets")) for step in leaf.path)
+    return is_variable and bool(_SECRET_ARN.match(to_text(leaf.after))) and "arn:" not in to_text(leaf.before)
 
 
 def _get_schema_prefix(resource_type: str, path: Path) -> Path:

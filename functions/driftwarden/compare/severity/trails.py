@@ -21,7 +21,7 @@ _MANAGEMENT: Final = ("eventCategory", "Equals", "Management")
 
 def classify_selectors(before: Any, after: Any) -> list[Severity]:
     """Rate a change to basic or advanced event selectors. Without any, all management events are logged."""
-    if is_masked(str(before)):
+    if is_masked(before):
         return [_FEWER_EVENTS]
     recorded, live = (
         [*_iter_filters(side)] for side in (list_or_empty(before) or [{}], list_or_empty(after))

@@ -15,6 +15,7 @@ from driftwarden.compare.severity.values import (
     is_public_range,
     is_unset,
     parse_number,
+    to_text,
 )
 from driftwarden.core.model import ABSENT
 
@@ -41,6 +42,10 @@ class Trigger:
             self.safest if is_masked(before) and self.safest is not ABSENT else before, after
         )
 
+    def is_one_way(self, before: Any, after: Any) -> bool:
+        """Return whether the trigger has a direction, and matches this change but not its opposite."""
+        return self.is_directed and self(before, after) and not self(after, before)
+
     def __or__(self, other: Trigger) -> Trigger:
         return Trigger(
             f"{self.description}, or {other.description}",
@@ -59,7 +64,7 @@ def becomes(*values: str) -> Trigger:
     targets = {value.lower() for value in values}
     return Trigger(
         f"becomes {_join(values)}",
-        lambda old, new: str(new).lower() in targets and str(old).lower() not in targets,
+        lambda old, new: to_text(new).lower() in targets and to_text(old).lower() not in targets,
     )
 
 
@@ -72,7 +77,8 @@ def changes_from(*values: str) -> Trigger:
 def gains_substring(word: str) -> Trigger:
     """Match if only the live value contains this lowercase substring."""
     return Trigger(
-        f"newly contains `{word}`", lambda old, new: word in str(new).lower() and word not in str(old).lower()
+        f"newly contains `{word}`",
+        lambda old, new: word in to_text(new).lower() and word not in to_text(old).lower(),
     )
 
 
@@ -86,13 +92,13 @@ def _is_less(first: Any, second: Any) -> bool:
 
 
 def _is_new_member(before: Any, after: Any) -> bool:
-    adds_tls = str(after).startswith("https") and str(after).replace("https", "http", 1) == before
+    adds_tls = to_text(after).startswith("https") and to_text(after).replace("https", "http", 1) == before
     return not (is_unset(after) or after is False or adds_tls or is_narrower(before, after))
 
 
 def _is_downgrade(before: Any, after: Any) -> bool:
     """Compare versions of the same product, such as `8.0.35` or `python3.13`."""
-    old, new = (re.fullmatch(r"(\D*)(\d.*)", str(value)) for value in (before, after))
+    old, new = (re.fullmatch(r"(\D*)(\d.*)", to_text(value)) for value in (before, after))
     if not (old and new and old[1] == new[1]):
         return False
     return [*map(int, re.findall(r"\d+", new[2]))] < [*map(int, re.findall(r"\d+", old[2]))]

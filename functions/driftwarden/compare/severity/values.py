@@ -7,6 +7,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import iter_strings
 
 _ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"})
 _MIN_PREFIX_LENGTHS: Final = {4: 8, 6: 32}
@@ -25,8 +26,13 @@ def is_unset(value: Any) -> bool:
 
 
 def is_masked(value: Any) -> bool:
-    """Return whether a text has a part that is unknown or secret."""
-    return isinstance(value, str) and "***" in value
+    """Return whether any part of a value is unknown or secret."""
+    return any("***" in text for text in iter_strings(value))
+
+
+def to_text(value: Any) -> str:
+    """Return a scalar as text, and an empty string for other values."""
+    return str(value) if isinstance(value, str | int) else ""
 
 
 def parse_number(value: Any) -> float | None:

@@ -23,9 +23,9 @@ from driftwarden.resources.schema import list_known_types
 
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/a"
 PAIRS: list[tuple[Any, Any]] = [
+    *permutations(("one", "two", ABSENT), 2),
     *permutations((True, False), 2),
     *permutations((7, 3), 2),
-    *permutations(("one", "two", ABSENT), 2),
     ("8.1", "5.7"),
     ("HTTPS", "HTTP"),
     ("TLSv1.2_2021", "TLSv1_2016"),
@@ -47,7 +47,7 @@ def test_rule_is_rated_in_both_directions(rule: BuiltinRule) -> None:
     candidates = [*(pair for word in keywords for pair in permutations((word, "9"), 2)), *PAIRS]
     pairs = [pair for pair in candidates if rule.when(*pair)]
     if rule.when.is_directed:
-        pairs = [(safe, unsafe) for safe, unsafe in pairs if not rule.when(unsafe, safe)]
+        pairs = [pair for pair in pairs if rule.when.is_one_way(*pair)]
     safe, unsafe = pairs[0]
     for pattern in rule.paths.split():
         path = re.sub(r"\*\*\.|\.\*\*", "", pattern).replace("*", "X")
@@ -116,7 +116,7 @@ ALL_PORTS = {"IpProtocol": "tcp", "FromPort": "***", "ToPort": "***", "CidrIp": 
         ("Lambda::Function", "VpcConfig.SecurityGroupIds", ["sg-1"], ["sg-1", "sg-2"]),
         # Names that read like a safeguard
         ("Lambda::Function", "Environment.Variables.LOG_URL", ABSENT, "https://example.com"),
-        ("Lambda::Function", "LoggingConfig.LogGroup", ABSENT, "/tmp/sink"),
+        ("Lambda::Function", "LoggingConfig.LogGroup", ABSENT, "/other/group"),
         (
             "CloudFront::Distribution",
             "DistributionConfig.Origins",
