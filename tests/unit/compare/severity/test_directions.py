@@ -42,7 +42,9 @@ def classify(kind: str, path: str, before: Any, after: Any, **declared: Any) -> 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_rule_is_rated_in_both_directions(rule: BuiltinRule) -> None:
-    kind = next((name for name in list_known_types() if rule.matches_type(name)), "").removeprefix("AWS::")
+    kind = next((name for name in sorted(list_known_types()) if rule.matches_type(name)), "").removeprefix(
+        "AWS::"
+    )
     keywords = re.findall("`(.+?)`", rule.when.description)
     candidates = [*(pair for word in keywords for pair in permutations((word, "9"), 2)), *PAIRS]
     pairs = [pair for pair in candidates if rule.when(*pair)]
