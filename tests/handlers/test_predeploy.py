@@ -166,16 +166,16 @@ def test_cloudformation_stack_does_not_pass_as_a_new_cdkd_stack(queue: ShopStack
 
 
 @pytest.mark.parametrize(
-    ("live", "declared", "state", "subject"),
+    ("live", "declared", "state"),
     [
-        (30, {}, "resolved", "1 resolved"),
-        (30, {"Tags": []}, "overwritten", "1 overwritten by a deployment"),
-        (45, {"VisibilityTimeout": 45}, "overwritten", "1 overwritten by a deployment"),
-        (90, {"VisibilityTimeout": 90}, "declared", "1 resolved"),
+        (30, {}, "resolved"),
+        (30, {"Tags": []}, "overwritten"),
+        (45, {"VisibilityTimeout": 45}, "overwritten"),
+        (90, {"VisibilityTimeout": 90}, "declared"),
     ],
 )
 def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
-    harness: Any, queue: ShopStack, live: int, declared: Any, state: str, subject: str
+    harness: Any, queue: ShopStack, live: int, declared: Any, state: str
 ) -> None:
     edit(queue, VisibilityTimeout=90)
     queue.scan()
@@ -184,7 +184,7 @@ def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
     deploy(queue, **declared)
     queue.scan()
     (alert,) = harness.alerts()
-    assert alert["Subject"].endswith(f": {subject}")
+    assert alert["Subject"].endswith(f": Orders {state}")
     assert ("a deployment overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
         run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]
