@@ -58,6 +58,7 @@ def test_drift_produces_alert(
             "source": "template",
             "severity": ANY,
             "status": ANY,
+            "update": "new",
             "expected": 30,
             "live": 120,
             "physicalId": "https://sqs.us-east-1.amazonaws.com/123456789012/orders",

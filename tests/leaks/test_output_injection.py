@@ -243,5 +243,5 @@ def test_ignore_rule_text_is_escaped(harness: LeakHarness, tmp_path: Path) -> No
                 "drift", STACK, "--ignore-file", str(rules), *options
             )
     assert "ignored" in outputs["A ()"]
-    assert [line[0] for line in outputs["A ()"].splitlines()].count("✓") == 1
+    assert "✓" not in [line[0] for line in outputs["A ()"].splitlines()]
     assert_sanitized(outputs, "")

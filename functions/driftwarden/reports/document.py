@@ -16,7 +16,7 @@ from pydantic import Field
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.findings import DriftPolicy, Finding, RedactedResource, ResourceResult, StackReport
+from driftwarden.core.findings import DriftPolicy, Finding, ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.json_model import Timestamp
@@ -184,16 +184,6 @@ class ScanReport(VersionedModel):
         """Return the report with the notices appended, without duplicates."""
         combined = list(dict.fromkeys((*self.notices, *notices)))
         return self.model_copy(update={"notices": combined}) if combined else self
-
-    def to_stack_report(self) -> StackReport:
-        """Return the results in the form that the terminal output takes."""
-        return StackReport(
-            ref=self.stack_id.ref,
-            findings=tuple(self.findings),
-            resources=tuple(map(RedactedResource, self.resources)),
-            warnings=tuple(self.warnings),
-            account=self.account,
-        )
 
     def covers(self, logical_id: str) -> bool:
         """Return whether a resource is in the scope of the scan."""

@@ -17,6 +17,7 @@ from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
+from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.versioned import InvalidObjectError
@@ -25,6 +26,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.text import format_report
+from driftwarden.secrets.redact import Redactor
 
 _MAX_CONCURRENT_SCANS: Final = 8
 _POLL_SECONDS: Final = 2
@@ -152,12 +154,14 @@ def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
             f"{report.stack} ({report.region}): the scan failed: {escape_controls(report.error.message)}",
             result.message,
         ]
-    *details, summary = (line.text for line in format_report(report.to_stack_report()))
-    if not details:
-        return [f"{summary}. {result.message}".rstrip()]
+    results = StackReport(
+        ref=report.stack_id.ref,
+        account=report.account,
+        findings=tuple(report.findings),
+        resources=tuple(map(Redactor().redact_resource, report.resources)),
+        warnings=tuple(report.warnings),
+    )
+    *details, summary = (line.text for line in format_report(results))
     key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
-    return [
-        *details,
-        f"{summary}. {result.message}".rstrip(),
-        f"Report: {deployment.reports.get_location(key).uri}",
-    ]
+    link = [f"Report: {deployment.reports.get_location(key).uri}"] if details else []
+    return [*details, f"{summary}. {result.message}".rstrip(), *link]
