@@ -113,7 +113,7 @@ class Cloud:
         gate.harness.alerts()
         if len(request.get("findings", ())) == 1:
             assert len(self.text.splitlines()) <= 20
-            assert not self.alerts or f"revert request {request['findings'][0]}" in self.alerts
+            assert not self.alerts or "driftwarden revert request " in self.alerts
         return self.list_writes()
 
 

@@ -56,7 +56,7 @@ def test_overdue_revert_is_alerted_once(gate: Any, scan: Any, monkeypatch: pytes
     assert approve_and_execute(gate) == UNCONFIRMED
     (alert,) = scan()
     (notice,) = alert["notices"]
-    assert (alert["kind"], notice["kind"], notice["severity"]) == ("drift", "revertIneffective", "medium")
+    assert (alert["kind"], notice["kind"], notice["severity"]) == ("notice", "revertIneffective", "medium")
     assert "Orders:VisibilityTimeout did not take effect" in notice["message"]
     assert scan() == []
 
