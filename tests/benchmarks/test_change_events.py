@@ -205,8 +205,10 @@ class MemoryHub:
         return {"QueueUrl": "scans.fifo"}
 
 
-BURSTS: Final = {
-    "all stacks": [(*location, f"{n}-0") for n, *location in product(range(STACKS), ACCOUNTS, REGIONS)],
+BURSTS: Final[dict[str, list[tuple[str, str, str]]]] = {
+    "all stacks": [
+        (account, region, f"{n}-0") for n, account, region in product(range(STACKS), ACCOUNTS, REGIONS)
+    ],
     "one region": [(ACCOUNTS[0], REGIONS[0], f"{n % STACKS}-{n // STACKS % 4}") for n in range(10_000)],
 }
 
