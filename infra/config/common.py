@@ -31,7 +31,7 @@ class CommonSettings(ReadGrants, SourceSettings):
     attribution: bool = True
     """Look up who made each change in CloudTrail event history."""
     watch_events: bool = False
-    """Also scan a resource whenever CloudTrail reports a write to it."""
+    """Scan a resource whenever CloudTrail reports a write to it. For fleets, the default is `true`."""
     security_hub: bool = False
     """Import findings into Security Hub CSPM, in the stack's own account and region."""
     event_bus: EventBus | None = None
