@@ -41,7 +41,7 @@ help:
 	@echo 'make test-slow run the other tests; make test-all runs both parts'
 	@echo 'make check     run lint, type checks and the related tests for changed files'
 	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
-	@echo 'make dist      build the wheel and source distribution in dist/, and check them in fresh environments'
+	@echo 'make dist      build and check the wheel and source distribution in dist/, and the template in dist/cloudformation/'
 	@echo 'make bench     run the benchmarks'
 	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
 	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
@@ -116,7 +116,7 @@ style: .venv/.stamp
 	@$(PY) -m scripts.check_generated
 
 dist: .venv/.stamp
-	@$(PY) scripts/dist.py
+	@$(PY) -m scripts.dist
 
 bench: setup
 	@$(PY) -m pytest tests/benchmarks -p no:xdist --benchmark-only $(ARGS)

@@ -12,7 +12,7 @@ from constructs import Construct
 
 from driftwarden.core.errors import ConfigurationError
 from infra.approval.construct import ApprovalWorkflow
-from infra.assets.bundling import LAMBDA_TARGET
+from infra.assets.bundling import LAMBDA_TARGET, BuildTarget
 from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.scanner.change_events import ChangeEventPipeline
 from infra.scanner.function import ScannerFunction
@@ -38,6 +38,7 @@ class DriftScanner(Construct):
         stacks: Equivalent to `[[stacks]]` in the configuration file. May be empty if only fleets are scanned.
         settings: Equivalent to `[defaults]`. `deployment` is ignored, because resources are named
             after the enclosing stack.
+        target: Runtime of the functions. Only an emulator needs another.
 
     Raises:
         pydantic.ValidationError: The settings are invalid, for example a stack is listed twice.
@@ -50,6 +51,7 @@ class DriftScanner(Construct):
         *,
         stacks: Sequence[WatchedStack] = (),
         settings: DeploymentDefaults | None = None,
+        target: BuildTarget = LAMBDA_TARGET,
     ) -> None:
         super().__init__(scope, construct_id)
         # The default in new CDK apps. Older apps deliver access logs through ACLs, which are disabled here.
@@ -59,7 +61,7 @@ class DriftScanner(Construct):
         )
         config = DeploymentConfig(defaults=defaults, stacks=list(stacks))
         apply_tags_and_boundary(self, defaults)
-        common = create_deployment_resources(self, config, LAMBDA_TARGET)
+        common = create_deployment_resources(self, config, target)
         self.reports = common.reports
         """The reports bucket."""
         self.alerts = common.alerts

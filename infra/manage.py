@@ -21,7 +21,12 @@ from botocore.exceptions import ClientError, WaiterError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
-from driftwarden.fleet.deployment import Deployment, find_deployment, translate_aws_errors
+from driftwarden.fleet.deployment import (
+    Deployment,
+    find_deployment,
+    stop_running_executions,
+    translate_aws_errors,
+)
 from infra.config.layout import get_members_stack_name, list_dependent_stacks, list_stack_set_targets
 from infra.config.models import DeploymentConfig, load_config
 from infra.config.review import reject_placeholders
@@ -231,21 +236,11 @@ def delete_stacks(clients: Clients, names: Sequence[str], log: Callable[[str], N
 
 
 def stop_executions(clients: Clients, stack: str) -> None:
-    """Stop the running executions of a stack's state machines.
-
-    A state machine is deleted only when its executions have ended (Step Functions API reference,
-    DeleteStateMachine). A reminder waits for most of the approval timeout, even after a decision.
-    """
-    client = clients.retrying_client("stepfunctions")
+    """Stop the running executions of a stack's state machines."""
     resources = clients.get_paginator("cloudformation", "list_stack_resources").paginate(StackName=stack)
     machines = "StackResourceSummaries[?ResourceType=='AWS::StepFunctions::StateMachine'].PhysicalResourceId"
-    executions = clients.get_paginator("stepfunctions", "list_executions")
     with translate_aws_errors(f"stop the executions of stack {stack}"):
-        for machine in filter(None, resources.search(machines)):
-            with suppress(client.exceptions.StateMachineDoesNotExist):
-                pages = executions.paginate(stateMachineArn=machine, statusFilter="RUNNING")
-                for arn in list(pages.search("executions[].executionArn")):
-                    client.stop_execution(executionArn=arn, cause="The state machine is being deleted.")
+        stop_running_executions(clients, filter(None, resources.search(machines)))
 
 
 if __name__ == "__main__":

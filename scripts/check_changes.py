@@ -56,6 +56,7 @@ SUITES: Final = {
     "infra/library.py": "infra/test_package",
     "infra/manage.py": "e2e/test_deployment_lifecycle",
     "infra/scanner": "infra/test_template infra/test_change_events infra/test_permissions",
+    "infra/template": "infra/test_single_template",
     "plan_revert": "handlers/gate",
     "process_change_events": "handlers/test_process_change_events",
     "record_decision": "handlers/gate",
@@ -63,6 +64,7 @@ SUITES: Final = {
     "runtime": "handlers/test_scan_stack handlers/test_nested_deploys handlers/gate/test_workflow",
     "scan_stack": "handlers/test_",
     "scripts/smoke": "e2e/test_smoke",
+    "stop_executions": "handlers/test_stop_executions",
 }
 """Prefixes of the test files that exercise a package through its callers. The nearest package applies."""
 

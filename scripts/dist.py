@@ -1,4 +1,4 @@
-"""Build the wheel and source distribution in `dist/`, and check them in fresh environments.
+"""Build the wheel, the source distribution and the single template in `dist/`, and check the first two.
 
 The distribution has two packages. `driftwarden` is the core and the CLI. `driftwarden_cdk` is `infra/`,
 renamed to avoid conflicts, together with the Lambda handlers that it deploys.
@@ -17,6 +17,8 @@ import tomllib
 import zipfile
 from pathlib import Path
 from typing import Any, Final
+
+from infra.template.build import write_template
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
@@ -65,8 +67,8 @@ def stage(folder: Path) -> None:
     infra = ROOT / "infra"
     packages = [infra, *(marker.parent for marker in infra.glob("*/__init__.py"))]
     for source in (module for package in packages for module in package.glob("*.py")):
-        if source.name == "manage.py":
-            continue  # It needs the CDK CLI of a checkout.
+        if source.name == "manage.py" or source.parent.name == "template":
+            continue  # They need the CDK CLI and cdk.json of a checkout.
         target = cdk / source.relative_to(infra)
         target.parent.mkdir(parents=True, exist_ok=True)
         text = source.read_text(encoding="utf-8")
@@ -177,7 +179,8 @@ def main() -> None:
     check_installed(wheel, sdist)
     check_extras(wheel)
     check_lowest_versions(wheel)
-    for distribution in (wheel, sdist):
+    write_template(DIST / "cloudformation")
+    for distribution in (wheel, sdist, *sorted(DIST.glob("cloudformation/*"))):
         print(f"{distribution.relative_to(ROOT)}  {distribution.stat().st_size:,} bytes")
 
 

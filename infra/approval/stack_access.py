@@ -48,6 +48,7 @@ def grant_stack_access(
         name=cdk.Stack.of(scope).stack_name,
         reports=shared.reports.bucket_arn,
         control=shared.control.bucket_arn,
+        access_logs=shared.access_logs.bucket_arn,
         key=shared.key.key_arn,
     )
     own_denies = list(deny_own_resources(protected))

@@ -6,7 +6,7 @@ from typing import Final
 
 import aws_cdk as cdk
 
-_KEPT_CHARS: Final = 24
+KEPT_CHARS: Final = 24
 
 
 def build_name_pattern(prefix: str) -> str:
@@ -16,4 +16,4 @@ def build_name_pattern(prefix: str) -> str:
     roles and rules keep 25 characters of the stack name, and buckets, whose limit is one lower, at least 24
     (https://github.com/convox/rack/issues/2297).
     """
-    return f"{prefix if cdk.Token.is_unresolved(prefix) else prefix[:_KEPT_CHARS]}*"
+    return f"{prefix if cdk.Token.is_unresolved(prefix) else prefix[:KEPT_CHARS]}*"

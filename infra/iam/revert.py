@@ -107,7 +107,7 @@ def grant_account_writes(
         allow_state_decryption(*bucket_arns),
         *compact_statements(_build_extra_statements(tables), "RevertExtra"),
         deny_parameter_decryption(()),
-        deny_bucket_changes(bucket_arns),
+        deny_bucket_changes(bucket_arns, "DenyLockBucketChanges"),
     ):
         role.add_to_policy(statement)
     suppress_all_resources(role, _ACCOUNT_JUSTIFICATION | DECRYPT_JUSTIFICATION)

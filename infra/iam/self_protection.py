@@ -36,6 +36,7 @@ class ProtectedResources:
     name: str
     reports: str
     control: str
+    access_logs: str
     key: str
 
 
@@ -83,7 +84,7 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
             f"{protected.reports}/*",
             protected.control,
             f"{protected.control}/*",
-            f"arn:{cdk.Aws.PARTITION}:s3:::{build_name_pattern(f'{protected.name.lower()}-')}",
+            *_list_other_bucket_arns(protected),
         ],
     )
     locks = [f"arn:{cdk.Aws.PARTITION}:s3:::*/lock.json", get_control_locks_arn(protected.control)]
@@ -109,10 +110,20 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
     )
 
 
-def deny_bucket_changes(bucket_arns: Iterable[str]) -> iam.PolicyStatement:
+def _list_other_bucket_arns(protected: ProtectedResources) -> list[str]:
+    """Match the access logs, and where possible the buckets that an earlier deployment left behind."""
+    if cdk.Token.is_unresolved(protected.name):
+        # Bucket names are in lower case, and no intrinsic function converts a name.
+        return [protected.access_logs, f"{protected.access_logs}/*"]
+    return [f"arn:{cdk.Aws.PARTITION}:s3:::{build_name_pattern(f'{protected.name.lower()}-')}"]
+
+
+def deny_bucket_changes(
+    bucket_arns: Iterable[str], sid: str = "DenyStateBucketChanges"
+) -> iam.PolicyStatement:
     """Deny changing the policy or any other setting of the buckets that hold the expected values."""
     return iam.PolicyStatement(
-        sid="DenyStateBucketChanges",
+        sid=sid,
         effect=iam.Effect.DENY,
         # A wildcard in a bucket's name also matches its objects, such as the locks.
         not_actions=["s3:Get*", "s3:List*", "s3:DeleteObject", "s3:PutObject"],
@@ -132,7 +143,7 @@ def _deny(
     names = {
         "name": protected.name,
         "generated": build_name_pattern(f"{protected.name}-"),
-        # `Names.unique_resource_name` drops hyphens.
+        # `Names.unique_resource_name` drops hyphens. A token keeps them; see `create_log_group`.
         "compact": build_name_pattern(protected.name.replace("-", "")),
     }
     arns = [

@@ -40,6 +40,7 @@ class ReportStorage(Construct):
     Attributes:
         bucket: Reports and audit records.
         control: Acceptances, ignore rules and locks of CloudFormation stacks. Scanners cannot write to it.
+        access_logs: The server access logs of both.
     """
 
     def __init__(
@@ -52,6 +53,7 @@ class ReportStorage(Construct):
         lock: LockMode | None = None,
     ) -> None:
         super().__init__(scope, construct_id)
+        self.access_logs = self._create_access_log_bucket(retention_days)
         create_bucket = partial(
             s3.Bucket,
             self,
@@ -63,7 +65,7 @@ class ReportStorage(Construct):
             minimum_tls_version=1.2,
             block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
             object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
-            server_access_logs_bucket=self._create_access_log_bucket(retention_days),
+            server_access_logs_bucket=self.access_logs,
             removal_policy=cdk.RemovalPolicy.RETAIN,
         )
         self.bucket = create_bucket(

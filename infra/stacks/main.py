@@ -56,6 +56,7 @@ def create_deployment_resources(
         key=key,
         reports=storage.bucket,
         control=storage.control,
+        access_logs=storage.access_logs,
         alerts=alerts.topic,
         alarms=alarms.topic,
         dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,

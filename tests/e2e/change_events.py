@@ -38,8 +38,8 @@ def build_change_event(
     }
 
 
-def send_change_event(emulator: Emulator, event: dict[str, Any]) -> None:
+def send_change_event(emulator: Emulator, event: dict[str, Any], deployment: str = "Driftwarden") -> None:
     """Send an event to the rule's target queue. Only AWS can put such an event on the bus."""
     sqs = emulator.client("sqs")
-    url = sqs.get_queue_url(QueueName="Driftwarden-changes")["QueueUrl"]
+    url = sqs.get_queue_url(QueueName=f"{deployment}-changes")["QueueUrl"]
     sqs.send_message(QueueUrl=url, MessageBody=json.dumps(event))

@@ -58,14 +58,14 @@ class Deployment:
 
     def install(self, assembly: Path) -> None:
         """Deploy a cloud assembly without the CDK CLI."""
-        self._create_inboxes()
+        self.create_inboxes()
         install(assembly, self._emulator)
         (stack,) = self._emulator.client("cloudformation").describe_stacks(StackName=STACK)["Stacks"]
         self.outputs = {output["OutputKey"]: output["OutputValue"] for output in stack["Outputs"]}
 
     def deploy(self, assembly: Path | None = None) -> None:
         """Bootstrap and deploy with the CDK CLI. Synthesize first if no assembly is given."""
-        self._create_inboxes()
+        self.create_inboxes()
         if assembly is None:
             assembly = self._emulator.folder / "cdk.out"
             self.synthesize(assembly)
@@ -175,7 +175,8 @@ class Deployment:
             lines.extend(event["message"] for event in events)
         return "\n".join(lines)
 
-    def _create_inboxes(self) -> None:
+    def create_inboxes(self) -> None:
+        """Create the queues that receive alerts and approval requests."""
         self.alerts_queue = self._emulator.create_inbox("on-call-inbox")
         self.approvals_queue = self._emulator.create_inbox("approvers-inbox")
 

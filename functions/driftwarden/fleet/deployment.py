@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
@@ -193,6 +193,21 @@ def find_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Deploym
         and REPORTS_OUTPUT not in stack.outputs
     )
     return Deployment(clients=clients, main=stacks[name], dependents=dependents)
+
+
+def stop_running_executions(clients: Clients, machine_arns: Iterable[str]) -> None:
+    """Stop the running executions of state machines that are about to be deleted.
+
+    A state machine is deleted only when its executions have ended (Step Functions API reference,
+    DeleteStateMachine). A reminder waits for most of the approval timeout, even after a decision.
+    """
+    client = clients.retrying_client("stepfunctions")
+    executions = clients.get_paginator("stepfunctions", "list_executions")
+    for machine in machine_arns:
+        with suppress(client.exceptions.StateMachineDoesNotExist):
+            pages = executions.paginate(stateMachineArn=machine, statusFilter="RUNNING")
+            for arn in list(pages.search("executions[].executionArn")):
+                client.stop_execution(executionArn=arn, cause="The state machine is being deleted.")
 
 
 @contextmanager

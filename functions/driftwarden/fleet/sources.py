@@ -13,7 +13,15 @@ from itertools import product
 from pathlib import Path
 from typing import Annotated, Any, Final, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, StringConstraints, model_validator
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    BeforeValidator,
+    ConfigDict,
+    Field,
+    StringConstraints,
+    model_validator,
+)
 
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.settings import (
@@ -32,6 +40,8 @@ DEPLOYMENT_SETTINGS_FILE: Final = "deployment_settings.json"
 """The other keys of a `[[fleets]]` table. `make schemas` generates it from `infra/config`."""
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
+_SPLIT_AT_COMMAS: Final = AfterValidator(lambda values: ",".join(values).split(","))
+"""The single template passes a list as one parameter value."""
 OrganizationId = Annotated[str, StringFormat(r"o-[a-z0-9]{10,32}", "an organization id: `o-...`")]
 UnitId = Annotated[
     str, StringFormat(r"r-[a-z0-9]{4,32}|ou-[a-z0-9]{4,32}-[a-z0-9]{8,32}", "an id: `ou-...` or `r-...`")
@@ -85,8 +95,8 @@ class FleetDefinition(SourceSettings):
     """The units, or the root, whose accounts get a revert role. Required to revert in an organization."""
     role_arns: list[RoleArn] = []
     """Reader roles in other accounts. Without these or an organization, this account is scanned."""
-    regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
-    """Glob patterns of the regions to scan."""
+    regions: Annotated[list[ShortString], Field(min_length=1), _SPLIT_AT_COMMAS] = ["*"]
+    """Glob patterns of the regions to scan. One value may hold several, separated by commas."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the stack names to scan."""
     exclude: list[ShortString] = []

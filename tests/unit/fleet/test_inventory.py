@@ -62,7 +62,7 @@ def test_patterns_filter_stacks_and_assign_owners() -> None:
         {ACCOUNTS[0]: names, ACCOUNTS[1]: []},
         include=["Shop-*"],
         exclude=["*-preview"],
-        regions=["eu-*"],
+        regions=["ap-south-1,eu-*"],
         owner="team-shop",
         owners={"Shop-pay*": "team-payments"},
     )

@@ -1,0 +1,1 @@
+"""Lambda function that stops executions before CloudFormation deletes their state machines."""

@@ -1,0 +1,76 @@
+"""Write the single template and its code archives."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import tempfile
+from pathlib import Path
+from typing import Any, Final
+
+import aws_cdk as cdk
+from cdk_nag import AwsSolutionsChecks
+
+from infra.assets.bundling import LAMBDA_TARGET, BuildTarget, DependencyBundler, SourceBundler
+from infra.stacks.quotas import check_quotas
+from infra.template.merge import merge_templates
+from infra.template.stack import REVERTS_PARAMETER, TemplateStack
+
+TEMPLATE_FILE: Final = "driftwarden.template.json"
+REVERTS_CONDITION: Final = "RevertsEnabled"
+FUNCTIONS_ARCHIVE: Final = "functions.zip"
+DEPENDENCIES_ARCHIVE: Final = "dependencies.zip"
+
+
+def write_template(folder: Path, target: BuildTarget = LAMBDA_TARGET) -> None:
+    """Write the template and the two archives that it refers to by relative path.
+
+    Raises:
+        ConfigurationError: The template exceeds an AWS quota.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / TEMPLATE_FILE).write_text(json.dumps(build_template(target), indent=1) + "\n", encoding="utf-8")
+    check_quotas(folder)
+    for name, write_bundle in (
+        (FUNCTIONS_ARCHIVE, SourceBundler(target).try_bundle),
+        (DEPENDENCIES_ARCHIVE, DependencyBundler(target).try_bundle),
+    ):
+        with tempfile.TemporaryDirectory() as bundle:
+            write_bundle(bundle)
+            shutil.make_archive(str(folder / Path(name).stem), "zip", bundle)
+
+
+def build_template(target: BuildTarget) -> dict[str, Any]:
+    """Return the template. `aws cloudformation package` or SAM replaces its paths with S3 locations."""
+    enabled, disabled = (_synthesize(target, revert=revert) for revert in (True, False))
+    template = merge_templates(enabled, disabled, REVERTS_CONDITION)
+    template["Conditions"] = {
+        **template.get("Conditions", {}),
+        REVERTS_CONDITION: {"Fn::Equals": [{"Ref": REVERTS_PARAMETER}, "yes"]},
+    }
+    # W3002 warns that the template must be packaged.
+    template["Metadata"] = {"cfn-lint": {"config": {"ignore_checks": ["W3002"]}}}
+    return template
+
+
+def _synthesize(target: BuildTarget, *, revert: bool) -> dict[str, Any]:
+    """Synthesize one variant, with the paths of the archives in place of the CDK's assets."""
+    flags = json.loads((Path(__file__).parents[1] / "cdk.json").read_text(encoding="utf-8"))["context"]
+    with tempfile.TemporaryDirectory() as assembly:
+        app = cdk.App(
+            outdir=assembly,
+            context={**flags, "aws:cdk:bundling-stacks": []},
+            analytics_reporting=False,
+            # The tests lint the merged template instead.
+            builtin_cloud_formation_validation=False,
+        )
+        cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
+        stack = TemplateStack(app, target=target, revert=revert)
+        app.synth()
+        template: dict[str, Any] = json.loads(Path(assembly, stack.template_file).read_text(encoding="utf-8"))
+    for name, resource in template["Resources"].items():
+        if resource["Type"] == "AWS::Lambda::Function":
+            resource["Properties"]["Code"] = FUNCTIONS_ARCHIVE
+        elif resource["Type"] == "AWS::Lambda::LayerVersion" and name.startswith("Dependencies"):
+            resource["Properties"]["Content"] = DEPENDENCIES_ARCHIVE
+    return template

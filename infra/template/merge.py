@@ -1,0 +1,59 @@
+"""Merge two variants of a CloudFormation template under a condition.
+
+The constructs decide at synthesis what to create. Merging their results turns that into a decision at
+deployment, so that no construct has to handle a parameter.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+_NO_VALUE: Final = {"Ref": "AWS::NoValue"}
+_CONDITIONAL_KEYS: Final = {"Resources": "Properties", "Outputs": "Value"}
+"""The part of each entry in which CloudFormation allows `Fn::If`."""
+
+
+def merge_templates(enabled: dict[str, Any], disabled: dict[str, Any], condition: str) -> dict[str, Any]:
+    """Return a template that deploys `enabled` if the condition is true, and `disabled` otherwise.
+
+    The caller must add the condition.
+
+    Raises:
+        ValueError: The templates differ in a way that a condition cannot express, such as in `DependsOn`.
+    """
+    merged = dict(enabled)
+    for section, key in _CONDITIONAL_KEYS.items():
+        if unmatched := disabled[section].keys() - enabled[section].keys():
+            raise ValueError(f"{', '.join(sorted(unmatched))} exist only if {condition} is false")
+        merged[section] = {
+            name: _merge_entry(name, entry, disabled[section].get(name), key, condition)
+            for name, entry in enabled[section].items()
+        }
+    return merged
+
+
+def _merge_entry(
+    name: str, enabled: dict[str, Any], disabled: dict[str, Any] | None, key: str, condition: str
+) -> dict[str, Any]:
+    if disabled is None and "Condition" not in enabled:
+        return enabled | {"Condition": condition}
+    ignored = {key: None, "Metadata": None}
+    if disabled is None or enabled | ignored != disabled | ignored:
+        raise ValueError(f"{name} depends on {condition} outside its {key}")
+    return enabled | {key: _merge_value(enabled.get(key, {}), disabled.get(key, {}), condition)}
+
+
+def _merge_value(enabled: Any, disabled: Any, condition: str) -> Any:
+    if enabled == disabled:
+        return enabled
+    if _is_object(enabled) and _is_object(disabled):
+        return {
+            key: _merge_value(enabled.get(key, _NO_VALUE), disabled.get(key, _NO_VALUE), condition)
+            for key in enabled | disabled
+        }
+    return {"Fn::If": [condition, enabled, disabled]}
+
+
+def _is_object(value: Any) -> bool:
+    """Return whether the value is a JSON object other than an intrinsic function."""
+    return isinstance(value, dict) and not any(key == "Ref" or key.startswith("Fn::") for key in value)

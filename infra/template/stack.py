@@ -1,0 +1,143 @@
+"""The stack of the single template: one fleet for all stacks of the account."""
+
+from __future__ import annotations
+
+from typing import Final, TypeVar
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_scheduler as scheduler
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
+from driftwarden.version import __version__
+from infra.assets.bundling import LOCAL_TARGET, BuildTarget
+from infra.config.models import DeploymentDefaults, ScheduledFleet
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.iam.names import KEPT_CHARS
+from infra.library import ApprovalGate, DriftScanner, FleetScanner
+from infra.shared.context import FunctionResources
+from infra.shared.function import HandlerFunction
+
+FLEET: Final = "all"
+REVERTS_PARAMETER: Final = "AllowReverts"
+_CODE_BUCKET_PREFIX: Final = "driftwarden-code-"
+"""The guide uploads the archives to this bucket. The fleet reads them to compare its own stack's code."""
+
+T = TypeVar("T")
+
+
+class TemplateStack(cdk.Stack):
+    """The deployment with or without reverts. `build_template` merges the two under a condition."""
+
+    _is_constructed = False
+
+    def __init__(self, scope: cdk.App, *, target: BuildTarget, revert: bool) -> None:
+        super().__init__(
+            scope,
+            DEFAULT_DEPLOYMENT,
+            description=f"Driftwarden: drift scanner for all stacks of this account, version {__version__}",
+            synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
+        )
+        email, regions = self._add_parameters()
+        # The emulator's CloudTrail does not record who started an execution.
+        settings = DeploymentDefaults(four_eyes=target != LOCAL_TARGET)
+        fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert)
+        # Tokens do not have the formats that these settings require, so they bypass validation.
+        settings = settings.model_copy(update={"alert_subscriptions": [email]})
+        fleet = fleet.model_copy(
+            update={"asset_buckets": [f"{_CODE_BUCKET_PREFIX}{self.account}-{self.region}"]}
+        )
+        scanner = DriftScanner(self, "Default", settings=settings, target=target)
+        fleets = FleetScanner(self, "Fleets", scanner=scanner, fleets=[fleet])
+        provider = self._create_provider(scanner.shared)
+        stopper = self._stop_executions_on_deletion(fleets, provider)
+        for schedule in _find_all(fleets, scheduler.CfnSchedule):
+            # Deleted first, so that it starts no further run.
+            schedule.node.add_dependency(stopper)
+        cdk.CfnOutput(self, DEPLOYMENT_OUTPUT, value=self.stack_name)
+        if revert:
+            gate = ApprovalGate(self, "Approval", scanner=scanner, fleets=[fleet])
+            self._stop_executions_on_deletion(gate, provider)
+            cdk.CfnOutput(self, "RequesterPolicyArn", value=gate.requesters.managed_policy_arn)
+            cdk.CfnOutput(self, "ApproverPolicyArn", value=gate.approvers.managed_policy_arn)
+        self._is_constructed = True
+
+    @property
+    def stack_name(self) -> str:
+        """For the constructs, the name that the user chooses at deployment. Synthesis needs a literal."""
+        return DEFAULT_DEPLOYMENT if self._is_constructed else cdk.Aws.STACK_NAME
+
+    def _add_parameters(self) -> tuple[str, str]:
+        """Add the three parameters, and return the tokens of the email address and the regions."""
+        email = cdk.CfnParameter(
+            self,
+            "Email",
+            description="Receives alerts, alarms and approval requests. Confirm each subscription.",
+            allowed_pattern=r"[^@\s:/]+@[^@\s]+",
+            constraint_description="must be an email address",
+        )
+        regions = cdk.CfnParameter(
+            self,
+            "Regions",
+            description="Regions to scan, such as eu-west-1,us-*. The default is all enabled regions.",
+            default="*",
+            allowed_pattern="[a-z0-9*-]+(,[a-z0-9*-]+)*",
+            constraint_description="must be region codes or patterns, separated by commas without spaces",
+            max_length=256,
+        )
+        cdk.CfnParameter(
+            self,
+            REVERTS_PARAMETER,
+            description="Whether to create the approval gate and a role that applies approved reverts.",
+            allowed_values=["yes", "no"],
+            default="no",
+        )
+        return email.value_as_string, regions.value_as_string
+
+    def _create_provider(self, shared: FunctionResources) -> HandlerFunction:
+        prefix = f"arn:{self.partition}:states:{self.region}:{self.account}"
+        machines, executions = (
+            f"{prefix}:{kind}:{self.stack_name}-*" for kind in ("stateMachine", "execution")
+        )
+        provider = HandlerFunction(
+            self,
+            "Stopper",
+            module="stop_executions",
+            description="stops executions before their state machines are deleted",
+            shared=shared,
+            statements=[
+                iam.PolicyStatement(actions=["states:ListExecutions"], resources=[machines]),
+                iam.PolicyStatement(actions=["states:StopExecution"], resources=[executions]),
+            ],
+            environment={},
+            timeout_minutes=5,
+        )
+        reason = "The names of this stack's state machines start with the stack name."
+        suppress_wildcard_arns(provider.role, reason, machines, executions)
+        suppress_all_resources(provider.role, XRAY_JUSTIFICATION)
+        return provider
+
+    def _stop_executions_on_deletion(self, scope: Construct, provider: HandlerFunction) -> Construct:
+        """Add a resource that CloudFormation deletes before the state machines in `scope`.
+
+        It also rejects a stack name that generated names would shorten, because the statements that protect
+        the deployment from reverts match resources by that prefix.
+        """
+        return cdk.CustomResource(
+            scope,
+            "StopExecutions",
+            resource_type="Custom::StopExecutions",
+            service_token=provider.function.function_arn,
+            service_timeout=cdk.Duration.minutes(6),
+            properties={
+                "StateMachineArns": [machine.ref for machine in _find_all(scope, sfn.CfnStateMachine)],
+                "MaxStackNameLength": KEPT_CHARS - len("-"),
+            },
+        )
+
+
+def _find_all(scope: Construct, kind: type[T]) -> list[T]:
+    return [construct for construct in scope.node.find_all() if isinstance(construct, kind)]

@@ -1,0 +1,110 @@
+"""The single template, from an account without a CDK bootstrap to the deletion of its stack."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from infra.assets.bundling import LOCAL_TARGET
+from infra.template.build import TEMPLATE_FILE, write_template
+from tests.e2e.assembly import create_stack
+from tests.e2e.change_events import build_change_event, send_change_event
+from tests.e2e.deployment import Deployment
+from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.gate import GateDriver
+
+pytestmark = [pytest.mark.e2e, pytest.mark.slow]
+
+STACK: Final = "drift-check"
+BUCKET: Final = f"driftwarden-code-{ACCOUNT}-{REGION}"
+BILLING: Final = (
+    "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
+)
+
+
+def package(emulator: Emulator, folder: Path) -> Path:
+    """Upload the archives and refer to them, as `aws cloudformation package` does."""
+    s3, template = emulator.client("s3"), json.loads((folder / TEMPLATE_FILE).read_text())
+    s3.create_bucket(Bucket=BUCKET)
+    for archive in folder.glob("*.zip"):
+        s3.put_object(Bucket=BUCKET, Key=archive.stem, Body=archive.read_bytes())
+    for resource in template["Resources"].values():
+        for key in {"Code", "Content"} & resource["Properties"].keys():
+            resource["Properties"][key] = {
+                "S3Bucket": BUCKET,
+                "S3Key": Path(resource["Properties"][key]).stem,
+            }
+    (folder / "packaged.json").write_text(json.dumps(template))
+    return folder / "packaged.json"
+
+
+def deploy(emulator: Emulator) -> GateDriver:
+    """Create the stack, and subscribe queues because the emulator delivers no email."""
+    write_template(emulator.folder / "dist", LOCAL_TARGET)
+    parameters = {"Email": "ops@example.com", "Regions": f"eu-west-1,{REGION}", "AllowReverts": "yes"}
+    create_stack(emulator, STACK, package(emulator, emulator.folder / "dist"), BUCKET, **parameters)
+    deployment = Deployment(emulator)
+    (stack,) = emulator.client("cloudformation").describe_stacks(StackName=STACK)["Stacks"]
+    deployment.outputs = {output["OutputKey"]: output["OutputValue"] for output in stack["Outputs"]}
+    deployment.create_inboxes()
+    for topic, inbox in (("AlertsTopicArn", "on-call-inbox"), ("ApprovalsTopicArn", "approvers-inbox")):
+        queue = f"arn:aws:sqs:{REGION}:{ACCOUNT}:{inbox}"
+        emulator.client("sns").subscribe(TopicArn=deployment.outputs[topic], Protocol="sqs", Endpoint=queue)
+    return GateDriver(emulator=emulator, deployment=deployment)
+
+
+def list_running_executions(emulator: Emulator) -> list[str]:
+    states = emulator.client("stepfunctions")
+    return [
+        execution["executionArn"]
+        for machine in states.list_state_machines()["stateMachines"]
+        for execution in states.list_executions(
+            stateMachineArn=machine["stateMachineArn"], statusFilter="RUNNING"
+        )["executions"]
+    ]
+
+
+def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_deleted() -> None:
+    with Emulator() as emulator:
+        gate, sqs = deploy(emulator), emulator.client("sqs")
+
+        def run(*arguments: str) -> Any:
+            return gate.run_cli(*arguments, "--deployment", STACK)
+
+        (emulator.folder / "billing.yaml").write_text(BILLING)
+        create_stack(emulator, "Billing", emulator.folder / "billing.yaml", BUCKET)
+        statuses = {result["name"]: result["exitStatus"] for result in run("scan", "--json").reports}
+        assert (set(statuses), statuses["Billing"]) == ({"Billing", STACK}, 0)
+
+        cloudformation = emulator.client("cloudformation")
+        (resource,) = cloudformation.list_stack_resources(StackName="Billing")["StackResourceSummaries"]
+        queue = resource["PhysicalResourceId"]
+        sqs.set_queue_attributes(QueueUrl=queue, Attributes={"DelaySeconds": "9"})
+        event = build_change_event("sqs", "SetQueueAttributes", {"queueUrl": queue})
+        send_change_event(emulator, event, deployment=STACK)
+        assert f"--deployment {STACK}" in gate.deployment.wait_for_alerts({"Billing"})["Billing"].raw
+        assert "DelaySeconds" in run("status", "Billing").out
+        doctor = run("doctor")
+        assert doctor.status == 0, doctor.output
+
+        assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
+        pending = gate.open("Billing")
+        approval = run("revert", "approve", pending.plan_id, "--reason", "reviewed")
+        assert approval.status == 0, approval.output
+        assert gate.wait_for_execution(pending.execution)["status"] == "SUCCEEDED"
+        assert (
+            sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["All"])["Attributes"]["DelaySeconds"]
+            == "1"
+        )
+
+        waiting = list_running_executions(emulator)
+        assert waiting, "the reminder outlasts the decision"
+        cloudformation.delete_stack(StackName=STACK)
+        cloudformation.get_waiter("stack_delete_complete").wait(StackName=STACK, WaiterConfig={"Delay": 1})
+        states = emulator.client("stepfunctions")
+        assert {states.describe_execution(executionArn=arn)["status"] for arn in waiting} == {"ABORTED"}
+        assert emulator.client("lambda").list_functions()["Functions"] == []
+        assert gate.deployment.get_latest_report("cfn.Billing")["stack"] == "Billing"
