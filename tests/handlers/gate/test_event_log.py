@@ -45,7 +45,7 @@ def test_revert_is_logged_once_despite_retries(gate: Any, plan: Any) -> None:
     gate.notify(plan)
     gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     events = {item["event"]: item for item in list_events()}
-    assert (len(list_events()), events.keys()) == (
+    assert (len(list_events()), set(events)) == (
         5,
         {"opened", "requested", "approved", "reverted", "ended"},
     )
