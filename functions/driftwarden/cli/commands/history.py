@@ -12,7 +12,7 @@ from driftwarden.cli.table import format_table
 from driftwarden.core.model import StackId
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.filters import StackFilter
-from driftwarden.reports.history.event import FindingEvent
+from driftwarden.reports.history.event import EventType, FindingEvent
 from driftwarden.reports.history.log import LogObject, list_log
 from driftwarden.reports.history.outbox import queue_events
 from driftwarden.reports.history.store import load_history
@@ -32,11 +32,19 @@ def print_history(
         since = (datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat()
     events = _load_events(session, bucket, selection, since[:10], until[:10] or "~")
     # The gate's events have no construct path.
-    ids = {e.finding_id for e in events if selection.matches(e.stack_id, e.finding_id, e.construct_path)}
+    paths = {event.finding_id: event.construct_path for event in events if event.construct_path}
+    events = [
+        e.model_copy(update={"construct_path": paths[e.finding_id]}) if e.finding_id in paths else e
+        for e in events
+    ]
+    # A revert has the same time as the end that it causes.
+    events.sort(key=lambda event: (event.occurred_at, event.event is not EventType.REVERTED))
     events = [
         event
-        for event in sorted(events, key=lambda event: event.occurred_at)
-        if event.finding_id in ids and since <= event.occurred_at and event.occurred_at[: len(until)] <= until
+        for event in events
+        if selection.matches(event.stack_id, event.finding_id, event.construct_path)
+        and since <= event.occurred_at
+        and event.occurred_at[: len(until)] <= until
     ]
     if session.out.json:
         session.out.print_json({"since": since, "until": until, "events": [e.to_dict() for e in events]})
