@@ -21,6 +21,7 @@ from tests.handlers.gate.interpreter import Interpreter, build_machine_arn
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}
 PLANNED = {
     "outcome": "planned",
+    "account": "123456789012",
     "stack": "Shop",
     "region": "us-east-1",
     "source": "cdkd",
