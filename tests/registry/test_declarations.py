@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from importlib import import_module
 from typing import Any
 
 import pytest
@@ -81,8 +80,7 @@ def iter_response_paths(spec: ResourceType) -> Iterator[str]:
 
 @pytest.mark.parametrize("module", sorted(registry.list_service_modules()))
 def test_every_module_declares_types(module: str) -> None:
-    declared = vars(import_module(f"driftwarden.resources.services.{module}"))
-    assert declared["TYPES"]
+    assert registry._load_types(module)
 
 
 def test_no_type_is_declared_twice() -> None:
@@ -98,7 +96,7 @@ def test_registry_finds_type_by_name(spec: ResourceType) -> None:
 
 @each_declared
 def test_registry_finds_source_file(spec: ResourceType) -> None:
-    assert registry.find_source_file(spec).startswith("resources/")
+    assert registry.find_source_file(spec).startswith("resources/services/")
 
 
 @each_declared

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import pkgutil
-import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
 from importlib import import_module
 from pathlib import Path
+from types import ModuleType
 from typing import Final
 
 from driftwarden.core.model import ResourceState
@@ -120,13 +120,8 @@ def find_source_file(spec: ResourceType) -> str:
     """Return the path of the file that declares a type, relative to the `driftwarden` package."""
     if spec.name in WATCHED_CUSTOM_TYPES:
         return "resources/custom_resources.py"
-    module = f"{services.__name__}.{_get_module_name(spec.name)}"
-    candidates = [
-        name for name, found in sys.modules.items() if name == module or name.startswith(f"{module}.")
-    ]
-    declaring_modules = [n for n in candidates if any(v is spec for v in vars(sys.modules[n]).values())]
-    # A type built by a shared factory function may not be bound to a module-level name.
-    name = max(declaring_modules, key=len, default=module)
+    modules = _import_modules(_get_module_name(spec.name) or "")
+    name = next(module.__name__ for module in modules if any(v is spec for v in vars(module).values()))
     return f"{name.removeprefix('driftwarden.').replace('.', '/')}.py"
 
 
@@ -143,9 +138,19 @@ def _get_module_name(type_name: str) -> str | None:
 
 
 @cache
-def _load_types(module: str) -> dict[str, ResourceType]:
-    types: tuple[ResourceType, ...] = import_module(f"{services.__name__}.{module}").TYPES
-    by_name = {t.name: t for t in types}
-    if len(by_name) != len(types):
-        raise ValueError(f"resources/services/{module}.py declares a resource type twice")
-    return by_name
+def _load_types(service: str) -> dict[str, ResourceType]:
+    """Return the declarations that a service's modules bind to public names, by type name."""
+    types: dict[str, ResourceType] = {}
+    for module in _import_modules(service):
+        for name, value in vars(module).items():
+            is_declaration = isinstance(value, ResourceType) and not name.startswith("_")
+            if is_declaration and types.setdefault(value.name, value) is not value:
+                raise ValueError(f"{module.__name__} declares {value.name} a second time")
+    return types
+
+
+def _import_modules(service: str) -> list[ModuleType]:
+    """Import a service's module, or all modules of its package."""
+    root = import_module(f"{services.__name__}.{service}")
+    members = pkgutil.iter_modules(getattr(root, "__path__", ()), f"{root.__name__}.")
+    return [import_module(member.name) for member in members] or [root]

@@ -53,5 +53,3 @@ CERTIFICATE = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (CERTIFICATE,)

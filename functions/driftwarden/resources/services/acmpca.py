@@ -43,5 +43,3 @@ CERTIFICATE_AUTHORITY = ParentType(
         ),
     ),
 )
-
-TYPES = (CERTIFICATE_AUTHORITY,)

@@ -17,6 +17,3 @@ BROKER = ResourceType(
         evidence="registry schema: an update of an ActiveMQ user also sets its password",
     ),
 )
-
-
-TYPES = (BROKER,)

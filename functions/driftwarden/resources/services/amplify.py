@@ -12,6 +12,3 @@ DOMAIN = ResourceType(
         "SubDomainSettings": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (DOMAIN,)

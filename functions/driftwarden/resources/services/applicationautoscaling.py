@@ -182,5 +182,3 @@ SCALING_POLICY = ResourceType(
         ),
     ),
 )
-
-TYPES = (SCALABLE_TARGET, SCALING_POLICY)

@@ -22,6 +22,3 @@ ROUTE = ResourceType(
         "Spec.HttpRoute.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (GATEWAY_ROUTE, ROUTE)

@@ -19,6 +19,3 @@ SERVICE = ResourceType(
         ),
     },
 )
-
-
-TYPES = (SERVICE,)

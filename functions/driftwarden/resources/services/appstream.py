@@ -28,6 +28,3 @@ STACK = ResourceType(
         ),
     },
 )
-
-
-TYPES = (FLEET, STACK)

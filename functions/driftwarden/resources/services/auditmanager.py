@@ -12,6 +12,3 @@ ASSESSMENT = ResourceType(
         "Roles": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (ASSESSMENT,)

@@ -15,6 +15,3 @@ SCALING_PLAN = ResourceType(
         ),
     },
 )
-
-
-TYPES = (SCALING_PLAN,)

@@ -70,6 +70,3 @@ RESTORE_TESTING_PLAN = ResourceType(
         reset_values={"ScheduleExpressionTimezone": "Etc/UTC", "StartWindowHours": 24}, evidence=LIVE_REVERT
     ),
 )
-
-
-TYPES = (BACKUP_PLAN, BACKUP_VAULT, RESTORE_TESTING_PLAN)

@@ -34,9 +34,3 @@ JOB_DEFINITION = ResourceType(
         "EksProperties.PodProperties.HostNetwork": Prop(default=True, evidence="EksPodProperties reference"),
     },
 )
-
-
-TYPES = (
-    COMPUTE_ENVIRONMENT,
-    JOB_DEFINITION,
-)

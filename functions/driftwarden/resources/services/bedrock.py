@@ -10,6 +10,3 @@ AGENT_ALIAS = ResourceType(
     name="AWS::Bedrock::AgentAlias",
     properties={"RoutingConfiguration": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
 )
-
-
-TYPES = (AGENT_ALIAS,)

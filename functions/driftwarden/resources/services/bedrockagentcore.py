@@ -113,5 +113,3 @@ BROWSER = ResourceType(
 CODE_INTERPRETER = ResourceType(
     name="AWS::BedrockAgentCore::CodeInterpreter", service=_SERVICE, custom_reader=_read_no_properties
 )
-
-TYPES = (BROWSER, CODE_INTERPRETER, EVALUATOR, RUNTIME)

@@ -44,6 +44,3 @@ BUDGETS_ACTION = ResourceType(
         "Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (BUDGET, BUDGETS_ACTION)

@@ -28,5 +28,3 @@ TABLE = ResourceType(
         ),
     },
 )
-
-TYPES = (TABLE,)

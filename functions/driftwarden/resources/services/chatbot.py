@@ -14,6 +14,3 @@ SLACK_CHANNEL = ResourceType(
 TEAMS_CHANNEL = ResourceType(
     name="AWS::Chatbot::MicrosoftTeamsChannelConfiguration", properties={"GuardrailPolicies": _GUARDRAILS}
 )
-
-
-TYPES = (SLACK_CHANNEL, TEAMS_CHANNEL)

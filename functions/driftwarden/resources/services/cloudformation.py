@@ -35,6 +35,3 @@ STACK_SET = ResourceType(
         ),
     },
 )
-
-
-TYPES = (STACK_SET, WAIT_CONDITION_HANDLE)

@@ -204,6 +204,3 @@ EVENT_DATA_STORE = ResourceType(
         ),
     },
 )
-
-
-TYPES = (TRAIL, DASHBOARD, EVENT_DATA_STORE)

@@ -179,6 +179,3 @@ METRIC_STREAM = ResourceType(
         "StatisticsConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (ALARM, COMPOSITE_ALARM, LOG_ALARM, METRIC_STREAM)

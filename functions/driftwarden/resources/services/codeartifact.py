@@ -21,6 +21,3 @@ REPOSITORY = ResourceType(
         "PermissionsPolicyDocument": Prop(never_defaulted=True, evidence=RECORDED),
     },
 )
-
-
-TYPES = (DOMAIN, REPOSITORY)

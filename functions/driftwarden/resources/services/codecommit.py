@@ -57,5 +57,3 @@ REPOSITORY = ResourceType(
         not_resent=("Code",), evidence="registry schema: it is used only to create the repository"
     ),
 )
-
-TYPES = (REPOSITORY,)

@@ -27,6 +27,3 @@ DEPLOYMENT_GROUP = ResourceType(
         evidence=LIVE_REVERT,
     ),
 )
-
-
-TYPES = (DEPLOYMENT_GROUP,)

@@ -10,6 +10,3 @@ PIPELINE = ResourceType(
     name="AWS::CodePipeline::Pipeline",
     update_handler=UpdateHandler(not_resent=("RestartExecutionOnUpdate",), evidence=SCHEMA_DESCRIPTION),
 )
-
-
-TYPES = (PIPELINE,)

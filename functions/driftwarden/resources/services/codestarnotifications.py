@@ -12,6 +12,3 @@ NOTIFICATION_RULE = ResourceType(
         "Targets": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (NOTIFICATION_RULE,)

@@ -31,6 +31,3 @@ CONFIG_RULE = ResourceType(
         evidence=f"{LIVE_REVERT}: PutConfigRule accepts strings; inferred for the handler",
     ),
 )
-
-
-TYPES = (CONFIG_RULE,)

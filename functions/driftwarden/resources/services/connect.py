@@ -8,15 +8,7 @@ from driftwarden.resources.spec.types import Prop, ResourceType
 
 _FLOW = {"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)}
 
-TYPES = (
-    ResourceType(
-        name="AWS::Connect::AgentStatus",
-        deploy_inputs=("ResetOrderNumber",),
-    ),
-    ResourceType(name="AWS::Connect::ContactFlow", properties=_FLOW),
-    ResourceType(name="AWS::Connect::ContactFlowModule", properties=_FLOW),
-    ResourceType(
-        name="AWS::Connect::TaskTemplate",
-        deploy_inputs=("ClientToken",),
-    ),
-)
+AGENT_STATUS = ResourceType(name="AWS::Connect::AgentStatus", deploy_inputs=("ResetOrderNumber",))
+CONTACT_FLOW = ResourceType(name="AWS::Connect::ContactFlow", properties=_FLOW)
+CONTACT_FLOW_MODULE = ResourceType(name="AWS::Connect::ContactFlowModule", properties=_FLOW)
+TASK_TEMPLATE = ResourceType(name="AWS::Connect::TaskTemplate", deploy_inputs=("ClientToken",))

@@ -11,6 +11,3 @@ SEGMENT_DEFINITION = ResourceType(
         "SegmentSort.Attributes": Prop(kind=ComparisonKind.ORDERED, evidence="SegmentSort reference"),
     },
 )
-
-
-TYPES = (SEGMENT_DEFINITION,)

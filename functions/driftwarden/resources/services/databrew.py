@@ -14,6 +14,3 @@ JOB = ResourceType(
         ),
     },
 )
-
-
-TYPES = (JOB,)

@@ -21,6 +21,3 @@ PARAMETER_GROUP = ResourceType(
     name="AWS::DAX::ParameterGroup",
     properties={"ParameterNameValues": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
 )
-
-
-TYPES = (CLUSTER, PARAMETER_GROUP)

@@ -57,5 +57,3 @@ LIFECYCLE_POLICY = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (LIFECYCLE_POLICY,)

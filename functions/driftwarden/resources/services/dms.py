@@ -50,9 +50,3 @@ REPLICATION_INSTANCE = ResourceType(
         "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
     },
 )
-
-
-TYPES = (
-    ENDPOINT,
-    REPLICATION_INSTANCE,
-)

@@ -64,9 +64,4 @@ DB_CLUSTER = build_cluster_type(
 GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::DocDB::GlobalCluster")
 
 
-TYPES = (
-    GLOBAL_CLUSTER,
-    DB_INSTANCE,
-    DB_CLUSTER,
-    build_subnet_group_type("AWS::DocDB::DBSubnetGroup", "docdb"),
-)
+DB_SUBNET_GROUP = build_subnet_group_type("AWS::DocDB::DBSubnetGroup", "docdb")

@@ -199,5 +199,3 @@ REPOSITORY = ResourceType(
         _TAGS,
     ),
 )
-
-TYPES = (REPOSITORY,)

@@ -154,6 +154,3 @@ ADDON = ResourceType(
     deploy_inputs=("PreserveOnDelete", "ResolveConflicts"),
     properties={"ConfigurationValues": Prop(never_defaulted=True, evidence="CreateAddon reference")},
 )
-
-
-TYPES = (ACCESS_ENTRY, ADDON, CLUSTER, FARGATE_PROFILE, NODEGROUP)

@@ -337,14 +337,3 @@ SERVERLESS_CACHE = ResourceType(
     name="AWS::ElastiCache::ServerlessCache",
     update_handler=UpdateHandler(reset_values={"Description": " "}, evidence=LIVE_REVERT),
 )
-
-
-TYPES = (
-    CACHE_CLUSTER,
-    GLOBAL_REPLICATION_GROUP,
-    PARAMETER_GROUP,
-    REPLICATION_GROUP,
-    SUBNET_GROUP,
-    USER,
-    SERVERLESS_CACHE,
-)

@@ -50,6 +50,3 @@ ENVIRONMENT = ResourceType(
         ),
     },
 )
-
-
-TYPES = (CONFIGURATION_TEMPLATE, ENVIRONMENT)

@@ -31,6 +31,3 @@ LOAD_BALANCER = ResourceType(
         ),
     },
 )
-
-
-TYPES = (LOAD_BALANCER,)

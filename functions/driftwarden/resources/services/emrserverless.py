@@ -24,6 +24,3 @@ APPLICATION = ResourceType(
         "Type": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
     },
 )
-
-
-TYPES = (APPLICATION,)

@@ -16,6 +16,3 @@ MATCHING_WORKFLOW = ResourceType(
         ),
     },
 )
-
-
-TYPES = (MATCHING_WORKFLOW,)

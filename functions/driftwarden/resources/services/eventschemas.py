@@ -10,6 +10,3 @@ SCHEMA = ResourceType(
     name="AWS::EventSchemas::Schema",
     properties={"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)},
 )
-
-
-TYPES = (SCHEMA,)

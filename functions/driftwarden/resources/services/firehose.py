@@ -190,5 +190,3 @@ DELIVERY_STREAM = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (DELIVERY_STREAM,)

@@ -12,6 +12,3 @@ EXPERIMENT_TEMPLATE = ResourceType(
         "StopConditions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (EXPERIMENT_TEMPLATE,)

@@ -11,6 +11,3 @@ DETECTOR = ResourceType(
         "Rules": Prop(kind=ComparisonKind.ORDERED, evidence="CreateDetectorVersion reference: FIRST_MATCHED")
     },
 )
-
-
-TYPES = (DETECTOR,)

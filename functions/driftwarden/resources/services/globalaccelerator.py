@@ -21,6 +21,3 @@ LISTENER = ResourceType(
         "PortRanges": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (ENDPOINT_GROUP, LISTENER)

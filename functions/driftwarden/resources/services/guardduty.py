@@ -134,6 +134,3 @@ FILTER = ResourceType(
     name="AWS::GuardDuty::Filter",
     update_handler=UpdateHandler(reset_values={"Action": "NOOP"}, evidence=LIVE_REVERT),
 )
-
-
-TYPES = (DETECTOR, FILTER)

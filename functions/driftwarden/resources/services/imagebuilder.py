@@ -27,6 +27,3 @@ INFRASTRUCTURE = ResourceType(
     name="AWS::ImageBuilder::InfrastructureConfiguration",
     properties={"InstanceTypes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )
-
-
-TYPES = (DISTRIBUTION, INFRASTRUCTURE)

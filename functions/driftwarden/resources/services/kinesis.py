@@ -253,5 +253,3 @@ STREAM_CONSUMER = ResourceType(
         "Tags": Prop(tag_list, response_path="tags", empty=[]),
     },
 )
-
-TYPES = (STREAM, STREAM_CONSUMER)

@@ -250,5 +250,3 @@ REPLICA_KEY = ResourceType(
     attributes={"Arn": build_arn_template("kms", "key/{id}")},
     properties={"Enabled": Prop(default=True, evidence="KeyMetadata reference: keys start enabled")},
 )
-
-TYPES = (KEY, ALIAS, REPLICA_KEY)

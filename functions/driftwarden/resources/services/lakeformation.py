@@ -20,6 +20,3 @@ DATA_LAKE_SETTINGS = ResourceType(
         "ReadOnlyAdmins": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (DATA_LAKE_SETTINGS,)

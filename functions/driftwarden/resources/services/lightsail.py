@@ -22,6 +22,3 @@ INSTANCE = ResourceType(
     name="AWS::Lightsail::Instance",
     properties={"Networking.Ports": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
 )
-
-
-TYPES = (CERTIFICATE, INSTANCE)

@@ -25,6 +25,3 @@ PLACE_INDEX = ResourceType(
         reset_values={"DataSourceConfiguration": {"IntendedUse": "SingleUse"}}, evidence=LIVE_REVERT
     ),
 )
-
-
-TYPES = (GEOFENCE_COLLECTION, TRACKER, PLACE_INDEX)

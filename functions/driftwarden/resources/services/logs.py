@@ -303,9 +303,3 @@ SUBSCRIPTION_FILTER = ResourceType(
         ),
     ),
 )
-
-TYPES = (
-    LOG_GROUP,
-    SUBSCRIPTION_FILTER,
-    DELIVERY,
-)

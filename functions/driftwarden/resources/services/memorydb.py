@@ -26,9 +26,3 @@ CLUSTER = ResourceType(
     },
     update_handler=UpdateHandler(reset_values={"AutoMinorVersionUpgrade": True}, evidence=LIVE_REVERT),
 )
-
-
-TYPES = (
-    CLUSTER,
-    USER,
-)

@@ -30,6 +30,3 @@ CLUSTER = ResourceType(
         ),
     },
 )
-
-
-TYPES = (CLUSTER,)

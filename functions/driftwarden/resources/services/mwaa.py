@@ -19,6 +19,3 @@ ENVIRONMENT = ResourceType(
         ),
     },
 )
-
-
-TYPES = (ENVIRONMENT,)

@@ -56,11 +56,6 @@ DB_CLUSTER = build_cluster_type(
 GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::Neptune::GlobalCluster")
 
 
-TYPES = (
-    GLOBAL_CLUSTER,
-    DB_INSTANCE,
-    DB_CLUSTER,
-    ResourceType(name="AWS::Neptune::DBClusterParameterGroup", follow_up=REBOOT),
-    ResourceType(name="AWS::Neptune::DBParameterGroup", follow_up=REBOOT),
-    build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune"),
-)
+DB_CLUSTER_PARAMETER_GROUP = ResourceType(name="AWS::Neptune::DBClusterParameterGroup", follow_up=REBOOT)
+DB_PARAMETER_GROUP = ResourceType(name="AWS::Neptune::DBParameterGroup", follow_up=REBOOT)
+DB_SUBNET_GROUP = build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune")

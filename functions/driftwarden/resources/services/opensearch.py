@@ -27,6 +27,3 @@ DOMAIN = ResourceType(
         evidence=f"MasterUserOptions reference: it sets the password; the rest: {LIVE_REVERT}",
     ),
 )
-
-
-TYPES = (DOMAIN,)

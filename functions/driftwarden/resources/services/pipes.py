@@ -44,6 +44,3 @@ PIPE = ResourceType(
         ),
     },
 )
-
-
-TYPES = (PIPE,)

@@ -92,6 +92,3 @@ CLUSTER_PARAMETER_GROUP = ResourceType(
     },
     follow_up=_REBOOT,
 )
-
-
-TYPES = (CLUSTER, CLUSTER_PARAMETER_GROUP)

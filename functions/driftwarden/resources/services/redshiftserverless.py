@@ -25,6 +25,3 @@ WORKGROUP = ResourceType(
         evidence="registry schema: a value that differs from the previous model restores the data",
     ),
 )
-
-
-TYPES = (WORKGROUP,)

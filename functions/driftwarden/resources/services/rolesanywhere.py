@@ -23,6 +23,3 @@ TRUST_ANCHOR = ResourceType(
         "NotificationSettings": Prop(initial_value=UNKNOWN, evidence="Terraform's AWS provider computes them")
     },
 )
-
-
-TYPES = (PROFILE, TRUST_ANCHOR)

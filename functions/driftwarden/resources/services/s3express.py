@@ -137,5 +137,3 @@ DIRECTORY_BUCKET = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (DIRECTORY_BUCKET,)

@@ -220,5 +220,3 @@ TABLE = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (NAMESPACE, TABLE, TABLE_BUCKET)

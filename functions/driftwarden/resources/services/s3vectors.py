@@ -54,5 +54,3 @@ VECTOR_BUCKET = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (VECTOR_BUCKET,)

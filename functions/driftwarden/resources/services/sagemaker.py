@@ -34,10 +34,3 @@ NOTEBOOK_INSTANCE = ResourceType(
     name="AWS::SageMaker::NotebookInstance",
     properties={"LifecycleConfigName": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)},
 )
-
-
-TYPES = (
-    MODEL,
-    NOTEBOOK_INSTANCE,
-    INFERENCE_COMPONENT,
-)

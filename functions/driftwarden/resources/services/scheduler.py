@@ -114,5 +114,3 @@ SCHEDULE = ResourceType(
     ),
     writes=(_SCHEDULE,),
 )
-
-TYPES = (SCHEDULE,)

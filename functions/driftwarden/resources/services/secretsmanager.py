@@ -133,5 +133,3 @@ RESOURCE_POLICY = ResourceType(
     service="secretsmanager",
     recreation=Recreation((Write("PutResourcePolicy"),)),
 )
-
-TYPES = (SECRET, TARGET_ATTACHMENT, RESOURCE_POLICY)

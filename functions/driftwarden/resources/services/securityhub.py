@@ -13,6 +13,3 @@ HUB = ResourceType(
         "AutoEnableControls": Prop(initial_value=UNKNOWN, evidence=RECORDED)
     },
 )
-
-
-TYPES = (HUB,)

@@ -16,6 +16,3 @@ TAG_OPTION = ResourceType(
     name="AWS::ServiceCatalog::TagOption",
     update_handler=UpdateHandler(reset_values={"Active": True}, evidence=LIVE_REVERT),
 )
-
-
-TYPES = (CLOUD_FORMATION_PROVISIONED_PRODUCT, TAG_OPTION)

@@ -91,9 +91,6 @@ SERVICE = ResourceType(
     writes=(CLOUD_CONTROL_WRITE,),
 )
 
-TYPES = (
-    _build_namespace_type("AWS::ServiceDiscovery::HttpNamespace"),
-    _build_namespace_type("AWS::ServiceDiscovery::PrivateDnsNamespace", **_DNS),
-    _build_namespace_type("AWS::ServiceDiscovery::PublicDnsNamespace", **_DNS),
-    SERVICE,
-)
+HTTP_NAMESPACE = _build_namespace_type("AWS::ServiceDiscovery::HttpNamespace")
+PRIVATE_DNS_NAMESPACE = _build_namespace_type("AWS::ServiceDiscovery::PrivateDnsNamespace", **_DNS)
+PUBLIC_DNS_NAMESPACE = _build_namespace_type("AWS::ServiceDiscovery::PublicDnsNamespace", **_DNS)

@@ -65,6 +65,3 @@ EMAIL_IDENTITY = ParentType(
     children=(_POLICIES,),
     properties={"DkimAttributes.SigningEnabled": Prop(initial_value=True, evidence=RECORDED)},
 )
-
-
-TYPES = (EMAIL_IDENTITY, CONFIGURATION_SET, CONFIGURATION_SET_EVENT_DESTINATION, MAIL_MANAGER_INGRESS_POINT)

@@ -240,5 +240,3 @@ QUEUE_POLICY = ResourceType(
 QUEUE_INLINE_POLICY = ResourceType(
     name="AWS::SQS::QueueInlinePolicy", service="sqs", recreation=Recreation((_POLICY,))
 )
-
-TYPES = (QUEUE, QUEUE_POLICY, QUEUE_INLINE_POLICY)

@@ -169,6 +169,3 @@ DOCUMENT = ResourceType(
         ),
     },
 )
-
-
-TYPES = (PARAMETER, DOCUMENT)

@@ -149,5 +149,3 @@ STATE_MACHINE = ResourceType(
         evidence="the Step Functions resource provider accepts one definition, and returns DefinitionString",
     ),
 )
-
-TYPES = (STATE_MACHINE,)

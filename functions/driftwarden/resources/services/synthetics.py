@@ -11,5 +11,3 @@ CANARY = ResourceType(
     deploy_inputs=("StartCanaryAfterCreation",),
     properties={"ArtifactS3Location": Prop(kind=ComparisonKind.BUCKET_PATH, evidence=UNDOCUMENTED)},
 )
-
-TYPES = (CANARY,)

@@ -16,6 +16,3 @@ SERVER = ResourceType(
         evidence=LIVE_REVERT,
     ),
 )
-
-
-TYPES = (SERVER,)

@@ -43,6 +43,3 @@ RESOURCE_CONFIGURATION = ResourceType(
         reset_values={"AllowAssociationToSharableServiceNetwork": True}, evidence=LIVE_REVERT
     ),
 )
-
-
-TYPES = (TARGET_GROUP, RULE, RESOURCE_CONFIGURATION)

@@ -52,6 +52,3 @@ XSS_MATCH_SET = ResourceType(
         "XssMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (BYTE_MATCH_SET, IP_SET, RULE, SIZE_CONSTRAINT_SET, SQL_INJECTION_MATCH_SET, XSS_MATCH_SET)

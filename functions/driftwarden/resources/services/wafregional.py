@@ -68,15 +68,3 @@ XSS_MATCH_SET = ResourceType(
         "XssMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (
-    BYTE_MATCH_SET,
-    GEO_MATCH_SET,
-    IP_SET,
-    RATE_BASED_RULE,
-    RULE,
-    SIZE_CONSTRAINT_SET,
-    SQL_INJECTION_MATCH_SET,
-    XSS_MATCH_SET,
-)

@@ -278,11 +278,3 @@ LOGGING_CONFIGURATION = ResourceType(
     name="AWS::WAFv2::LoggingConfiguration",
     properties={"LoggingFilter": Prop(never_defaulted=True, evidence="PutLoggingConfiguration reference")},
 )
-
-
-TYPES = (
-    LOGGING_CONFIGURATION,
-    IP_SET,
-    WEB_ACL,
-    RULE_GROUP,
-)

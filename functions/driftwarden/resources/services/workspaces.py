@@ -21,6 +21,3 @@ DIRECTORY = ResourceType(
         ),
     },
 )
-
-
-TYPES = (DIRECTORY, IP_GROUP)

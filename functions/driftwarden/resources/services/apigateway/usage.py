@@ -47,6 +47,3 @@ USAGE_PLAN = ResourceType(
         ),
     ),
 )
-
-
-TYPES = (API_KEY, USAGE_PLAN)

@@ -287,6 +287,3 @@ API_KEY = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-
-TYPES = (API_KEY, GRAPHQL_API, GRAPHQL_SCHEMA)

@@ -135,6 +135,3 @@ RESOLVER = ResourceType(
 FUNCTION = ResourceType(
     name="AWS::AppSync::FunctionConfiguration", expansions=_CODE_IN_S3, update_handler=_INLINE_CODE_HANDLER
 )
-
-
-TYPES = (DATA_SOURCE, RESOLVER, FUNCTION)

@@ -393,5 +393,3 @@ AUTO_SCALING_GROUP = ParentType(
         only=("LaunchConfigurationName", "LaunchTemplate", "MixedInstancesPolicy", "PlacementGroup"),
     ),
 )
-
-TYPES = (AUTO_SCALING_GROUP,)

@@ -1,7 +1,1 @@
 """Amazon CloudFront."""
-
-from __future__ import annotations
-
-from driftwarden.resources.services.cloudfront import distribution, policies
-
-TYPES = (*distribution.TYPES, *policies.TYPES)

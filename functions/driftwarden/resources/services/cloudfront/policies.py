@@ -36,6 +36,3 @@ CACHE_POLICY = ResourceType(
 ORIGIN_REQUEST_POLICY = ResourceType(
     name="AWS::CloudFront::OriginRequestPolicy", dependencies=_build_dependencies("OriginRequestPolicyConfig")
 )
-
-
-TYPES = (CACHE_POLICY, ORIGIN_REQUEST_POLICY, REALTIME_LOG_CONFIG)

@@ -74,13 +74,3 @@ IDENTITY_POOL = ResourceType(
     name="AWS::Cognito::IdentityPool",
     update_handler=UpdateHandler(reset_values={"AllowClassicFlow": False}, evidence=LIVE_REVERT),
 )
-
-
-TYPES = (
-    USER_POOL_IDENTITY_PROVIDER,
-    IDENTITY_POOL_ROLE_ATTACHMENT,
-    USER_POOL_RESOURCE_SERVER,
-    USER_POOL_USER,
-    USER_POOL_CLIENT,
-    IDENTITY_POOL,
-)

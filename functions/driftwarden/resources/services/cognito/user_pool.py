@@ -399,5 +399,3 @@ LOG_DELIVERY = ResourceType(
         ),
     },
 )
-
-TYPES = (USER_POOL, LOG_DELIVERY)

@@ -62,5 +62,3 @@ ADDRESS = ResourceType(
     },
     writes=(_DISASSOCIATE, _ASSOCIATE, _TAGS),
 )
-
-TYPES = (ADDRESS,)

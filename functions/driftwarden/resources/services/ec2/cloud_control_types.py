@@ -181,15 +181,3 @@ TRANSIT_GATEWAY_VPC_ATTACHMENT = ResourceType(
         evidence="the transit gateway resource provider sends them to ModifyTransitGatewayVpcAttachment",
     ),
 )
-
-
-TYPES = (
-    EC2_FLEET,
-    LAUNCH_TEMPLATE,
-    VOLUME,
-    VPC_ENDPOINT,
-    VPN_CONNECTION,
-    CAPACITY_RESERVATION,
-    TRANSIT_GATEWAY,
-    TRANSIT_GATEWAY_VPC_ATTACHMENT,
-)

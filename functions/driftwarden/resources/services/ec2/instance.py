@@ -296,6 +296,3 @@ SPOT_FLEET = ResourceType(
         ),
     },
 )
-
-
-TYPES = (SPOT_FLEET, INSTANCE, KEY_PAIR, NETWORK_INTERFACE)

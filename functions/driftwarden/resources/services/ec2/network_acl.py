@@ -83,5 +83,3 @@ SUBNET_NETWORK_ACL_ASSOCIATION = ResourceType(
     ),
     properties={"NetworkAclId": Prop(), "SubnetId": Prop()},
 )
-
-TYPES = (NETWORK_ACL, NETWORK_ACL_ENTRY, SUBNET_NETWORK_ACL_ASSOCIATION)

@@ -204,5 +204,3 @@ SUBNET_ROUTE_TABLE_ASSOCIATION = ResourceType(
     batches=(replace(_ROUTE_TABLES, name="{props.RouteTableId}"),),
     properties={"RouteTableId": Prop(), "SubnetId": Prop()},
 )
-
-TYPES = (ROUTE_TABLE, ROUTE, SUBNET_ROUTE_TABLE_ASSOCIATION)

@@ -382,5 +382,3 @@ SECURITY_GROUP_EGRESS = ResourceType(
     name="AWS::EC2::SecurityGroupEgress",
     properties={"FromPort": _FROM_PORT, "IpProtocol": _PROTOCOL, "ToPort": _TO_PORT},
 )
-
-TYPES = (SECURITY_GROUP, SECURITY_GROUP_INGRESS, SECURITY_GROUP_EGRESS)

@@ -206,6 +206,3 @@ SUBNET = ResourceType(
 PREFIX_LIST = ResourceType(
     name="AWS::EC2::PrefixList", properties={"Entries": Prop(kind=KeyedList(("Cidr",)), evidence=TERRAFORM)}
 )
-
-
-TYPES = (VPC, SUBNET, PREFIX_LIST)

@@ -29,9 +29,3 @@ TASK_SET = ResourceType(
         "PlatformVersion": Prop(kind=ComparisonKind.CHOSEN, evidence=RECORDED),
     },
 )
-
-TYPES = (
-    CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS,
-    DAEMON_TASK_DEFINITION,
-    TASK_SET,
-)

@@ -107,6 +107,3 @@ CLUSTER = ParentType(
     dependencies=dependencies.CLUSTER_DEPENDENCIES,
     writes=(_CLUSTER_CAPACITY_PROVIDERS, _CLUSTER, _CLUSTER_TAGS),
 )
-
-
-TYPES = (CLUSTER,)

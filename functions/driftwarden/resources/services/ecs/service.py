@@ -272,6 +272,3 @@ SERVICE = ResourceType(
         evidence=f"registry schema: it starts a deployment; the count: {LIVE_REVERT}",
     ),
 )
-
-
-TYPES = (SERVICE,)

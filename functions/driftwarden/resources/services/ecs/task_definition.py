@@ -127,5 +127,3 @@ TASK_DEFINITION = ResourceType(
     update_read_calls=CLOUD_CONTROL_READS,
     writes=(CLOUD_CONTROL_WRITE,),
 )
-
-TYPES = (TASK_DEFINITION,)

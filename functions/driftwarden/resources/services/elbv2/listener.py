@@ -248,6 +248,3 @@ LISTENER_CERTIFICATE = ResourceType(
     name="AWS::ElasticLoadBalancingV2::ListenerCertificate",
     properties={"Certificates": Prop(kind=ComparisonKind.SET, evidence="AddListenerCertificates reference")},
 )
-
-
-TYPES = (LISTENER, LISTENER_RULE, LISTENER_CERTIFICATE)

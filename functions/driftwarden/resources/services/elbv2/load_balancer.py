@@ -189,5 +189,3 @@ LOAD_BALANCER = ParentType(
         TAGS,
     ),
 )
-
-TYPES = (LOAD_BALANCER,)

@@ -249,5 +249,3 @@ TARGET_GROUP = ResourceType(
     ),
     writes=(_TARGETS, _TARGET_GROUP, _ATTRIBUTES, TAGS),
 )
-
-TYPES = (TARGET_GROUP,)

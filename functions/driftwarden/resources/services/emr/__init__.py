@@ -1,5 +1,1 @@
 """Amazon EMR."""
-
-from driftwarden.resources.services.emr.cluster import CLUSTER, INSTANCE_FLEET_CONFIG, INSTANCE_GROUP_CONFIG
-
-TYPES = (CLUSTER, INSTANCE_FLEET_CONFIG, INSTANCE_GROUP_CONFIG)

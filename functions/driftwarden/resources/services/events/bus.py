@@ -217,6 +217,3 @@ CONNECTION = ResourceType(
         evidence="registry schema: `oneOf`",
     ),
 )
-
-
-TYPES = (EVENT_BUS, API_DESTINATION, CONNECTION)

@@ -240,6 +240,3 @@ RULE = ResourceType(
     },
     writes=(_RULE, *_TOGGLES, _TARGETS, _RULE_TAGS),
 )
-
-
-TYPES = (RULE,)

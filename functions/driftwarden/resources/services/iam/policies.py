@@ -131,7 +131,7 @@ POLICY = ResourceType(
     recreation=Recreation((_DOCUMENTS,), precedes_removals=True),
 )
 
-PRINCIPAL_POLICIES: Final = tuple(
+GROUP_POLICY, ROLE_POLICY, USER_POLICY = (
     ResourceType(
         name=f"AWS::IAM::{kind}Policy",
         service="iam",

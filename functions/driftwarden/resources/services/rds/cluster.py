@@ -237,10 +237,4 @@ DB_CLUSTER_PARAMETER_GROUP = ResourceType(
 )
 
 
-TYPES = (
-    DB_CLUSTER_PARAMETER_GROUP,
-    DB_PARAMETER_GROUP,
-    GLOBAL_CLUSTER,
-    DB_CLUSTER,
-    build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds"),
-)
+DB_SUBNET_GROUP = build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds")

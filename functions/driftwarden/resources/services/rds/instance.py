@@ -304,6 +304,3 @@ OPTION_GROUP = ResourceType(
         )
     },
 )
-
-
-TYPES = (DB_INSTANCE, OPTION_GROUP)

@@ -373,6 +373,3 @@ HEALTH_CHECK = ResourceType(
         )
     },
 )
-
-
-TYPES = (HOSTED_ZONE, RECORD_SET, RECORD_SET_GROUP, HEALTH_CHECK)

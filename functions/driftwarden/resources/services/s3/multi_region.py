@@ -12,6 +12,3 @@ MULTI_REGION_ACCESS_POINT = ResourceType(
         "Regions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
-
-
-TYPES = (MULTI_REGION_ACCESS_POINT,)

@@ -395,6 +395,3 @@ TOPIC_POLICY = ResourceType(
 TOPIC_INLINE_POLICY = ResourceType(
     name="AWS::SNS::TopicInlinePolicy", service="sns", recreation=Recreation((_POLICY,))
 )
-
-
-TYPES = (TOPIC, TOPIC_POLICY, TOPIC_INLINE_POLICY)
