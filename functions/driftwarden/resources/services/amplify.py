@@ -2,13 +2,6 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
-DOMAIN = ResourceType(
-    name="AWS::Amplify::Domain",
-    properties={
-        "SubDomainSettings": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+DOMAIN = ResourceType(name="AWS::Amplify::Domain", properties={"SubDomainSettings": TERRAFORM_SET})

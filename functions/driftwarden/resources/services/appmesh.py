@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 GATEWAY_ROUTE = ResourceType(
     name="AWS::AppMesh::GatewayRoute",
     properties={
-        "Spec.Http2Route.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,
+        "Spec.HttpRoute.Match.QueryParameters": TERRAFORM_SET,
     },
 )
 
@@ -18,7 +16,7 @@ GATEWAY_ROUTE = ResourceType(
 ROUTE = ResourceType(
     name="AWS::AppMesh::Route",
     properties={
-        "Spec.Http2Route.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,
+        "Spec.HttpRoute.Match.QueryParameters": TERRAFORM_SET,
     },
 )

@@ -5,8 +5,7 @@ from __future__ import annotations
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
 FLEET = ResourceType(
     name="AWS::AppStream::Fleet",
@@ -20,7 +19,7 @@ FLEET = ResourceType(
 STACK = ResourceType(
     name="AWS::AppStream::Stack",
     properties={
-        "StorageConnectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "StorageConnectors": TERRAFORM_SET,
         "UserSettings": Prop(
             kind=ComparisonKind.AT_LEAST,
             evidence="Stack reference: all actions are enabled by default",

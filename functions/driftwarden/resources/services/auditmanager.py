@@ -2,13 +2,6 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
-ASSESSMENT = ResourceType(
-    name="AWS::AuditManager::Assessment",
-    properties={
-        "Roles": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+ASSESSMENT = ResourceType(name="AWS::AuditManager::Assessment", properties={"Roles": TERRAFORM_SET})

@@ -5,8 +5,8 @@ from __future__ import annotations
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, get_setting
-from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
 BUDGET = ResourceType(
     name="AWS::Budgets::Budget",
@@ -33,14 +33,9 @@ BUDGET = ResourceType(
             kind=ComparisonKind.SET,
             evidence=NOT_IN_RESPONSE,
         ),
-        "NotificationsWithSubscribers.*.Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "NotificationsWithSubscribers.*.Subscribers": TERRAFORM_SET,
     },
 )
 
 
-BUDGETS_ACTION = ResourceType(
-    name="AWS::Budgets::BudgetsAction",
-    properties={
-        "Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+BUDGETS_ACTION = ResourceType(name="AWS::Budgets::BudgetsAction", properties={"Subscribers": TERRAFORM_SET})

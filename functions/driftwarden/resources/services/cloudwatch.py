@@ -17,7 +17,7 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 
@@ -153,9 +153,9 @@ COMPOSITE_ALARM = ResourceType(
     properties={
         "ActionsEnabled": Prop(write=(_ENABLE_ACTIONS, _DISABLE_ACTIONS), warn=_ACTIONS_ENABLED),
         "ActionsSuppressor": Prop(never_defaulted=True, evidence="PutCompositeAlarm reference"),
-        "AlarmActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "InsufficientDataActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "OKActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "AlarmActions": TERRAFORM_SET,
+        "InsufficientDataActions": TERRAFORM_SET,
+        "OKActions": TERRAFORM_SET,
     },
     writes=(_ENABLE_ACTIONS, _DISABLE_ACTIONS),
     update_handler=UpdateHandler(service_properties=("ActionsEnabled",), evidence=LIVE_REVERT),
@@ -174,8 +174,8 @@ LOG_ALARM = ResourceType(
 METRIC_STREAM = ResourceType(
     name="AWS::CloudWatch::MetricStream",
     properties={
-        "ExcludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "IncludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "StatisticsConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "ExcludeFilters": TERRAFORM_SET,
+        "IncludeFilters": TERRAFORM_SET,
+        "StatisticsConfigurations": TERRAFORM_SET,
     },
 )

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import LIVE_REVERT, TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import LIVE_REVERT
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 DEPLOYMENT_GROUP = ResourceType(
     name="AWS::CodeDeploy::DeploymentGroup",
     deploy_inputs=("Deployment",),
     properties={
-        "Ec2TagFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "Ec2TagSet.Ec2TagSetList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "LoadBalancerInfo.ElbInfoList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "LoadBalancerInfo.TargetGroupInfoList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "OnPremisesInstanceTagFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "TriggerConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Ec2TagFilters": TERRAFORM_SET,
+        "Ec2TagSet.Ec2TagSetList": TERRAFORM_SET,
+        "LoadBalancerInfo.ElbInfoList": TERRAFORM_SET,
+        "LoadBalancerInfo.TargetGroupInfoList": TERRAFORM_SET,
+        "OnPremisesInstanceTagFilters": TERRAFORM_SET,
+        "TriggerConfigurations": TERRAFORM_SET,
     },
     update_handler=UpdateHandler(
         reset_values={

@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 NOTIFICATION_RULE = ResourceType(
-    name="AWS::CodeStarNotifications::NotificationRule",
-    properties={
-        "Targets": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::CodeStarNotifications::NotificationRule", properties={"Targets": TERRAFORM_SET}
 )

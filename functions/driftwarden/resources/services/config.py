@@ -7,7 +7,7 @@ import json
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import LIVE_REVERT, TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find_objects
 
 
@@ -24,7 +24,7 @@ CONFIG_RULE = ResourceType(
         "EvaluationModes": Prop(
             kind=ComparisonKind.SET, initial_value=[{"Mode": "DETECTIVE"}], evidence=TERRAFORM
         ),
-        "Source.SourceDetails": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Source.SourceDetails": TERRAFORM_SET,
     },
     update_handler=UpdateHandler(
         finalize_model=_quote_parameters,

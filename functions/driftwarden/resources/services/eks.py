@@ -16,12 +16,11 @@ from driftwarden.resources.spec.children import (
     list_call,
     pair_sets,
 )
-from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.siblings import scaled_between
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write
 
 ACCESS_ENTRY = ResourceType(
     name="AWS::EKS::AccessEntry", properties={"Username": Prop(initial_value=UNKNOWN, evidence=RECORDED)}
@@ -130,12 +129,7 @@ CLUSTER = ParentType(
 )
 
 
-FARGATE_PROFILE = ResourceType(
-    name="AWS::EKS::FargateProfile",
-    properties={
-        "Selectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+FARGATE_PROFILE = ResourceType(name="AWS::EKS::FargateProfile", properties={"Selectors": TERRAFORM_SET})
 
 
 NODEGROUP = ResourceType(

@@ -9,7 +9,7 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import (
     ControlledValue,
     accept_if,
@@ -28,9 +28,8 @@ from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
-    TERRAFORM,
 )
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
 
@@ -318,7 +317,7 @@ REPLICATION_GROUP = ResourceType(
             evidence=BUG_REPORT,
         ),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
-        "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LogDeliveryConfigurations": TERRAFORM_SET,
         "NumCacheClusters": Prop(controlled_by=accept_if(_is_derived_node_count), evidence=BUG_REPORT),
         "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
         "PrimaryClusterId": Prop(

@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 EXPERIMENT_TEMPLATE = ResourceType(
-    name="AWS::FIS::ExperimentTemplate",
-    properties={
-        "StopConditions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::FIS::ExperimentTemplate", properties={"StopConditions": TERRAFORM_SET}
 )

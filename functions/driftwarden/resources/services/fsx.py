@@ -9,8 +9,16 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import (
+    TERRAFORM_SET,
+    Call,
+    ListWrite,
+    Prop,
+    ResourceType,
+    TagWrite,
+    Write,
+)
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside, downgrades
 
 _COMMON_FIELDS: Final = (
@@ -289,12 +297,8 @@ FILE_SYSTEM = ResourceType(
                     unreadable_reason="used only when the file system is deleted",
                     evidence="DeleteFileSystemOpenZFSConfiguration reference",
                 ),
-                "RootVolumeConfiguration.NfsExports.*.ClientConfigurations": Prop(
-                    kind=ComparisonKind.SET, evidence=TERRAFORM
-                ),
-                "RootVolumeConfiguration.UserAndGroupQuotas": Prop(
-                    kind=ComparisonKind.SET, evidence=TERRAFORM
-                ),
+                "RootVolumeConfiguration.NfsExports.*.ClientConfigurations": TERRAFORM_SET,
+                "RootVolumeConfiguration.UserAndGroupQuotas": TERRAFORM_SET,
                 "RouteTableIds": Prop(write=_OPENZFS_ROUTES),
             },
         ),

@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 ENDPOINT_GROUP = ResourceType(
     name="AWS::GlobalAccelerator::EndpointGroup",
     properties={
-        "EndpointConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "PortOverrides": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "EndpointConfigurations": TERRAFORM_SET,
+        "PortOverrides": TERRAFORM_SET,
     },
 )
 
 
-LISTENER = ResourceType(
-    name="AWS::GlobalAccelerator::Listener",
-    properties={
-        "PortRanges": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+LISTENER = ResourceType(name="AWS::GlobalAccelerator::Listener", properties={"PortRanges": TERRAFORM_SET})

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import LIVE_REVERT, TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import LIVE_REVERT
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 DISTRIBUTION = ResourceType(
     name="AWS::ImageBuilder::DistributionConfiguration",
     properties={
-        "Distributions.*.FastLaunchConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "Distributions.*.LaunchTemplateConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Distributions.*.FastLaunchConfigurations": TERRAFORM_SET,
+        "Distributions.*.LaunchTemplateConfigurations": TERRAFORM_SET,
     },
     update_handler=UpdateHandler(
         rejected_if_empty=(
@@ -24,6 +23,5 @@ DISTRIBUTION = ResourceType(
 )
 
 INFRASTRUCTURE = ResourceType(
-    name="AWS::ImageBuilder::InfrastructureConfiguration",
-    properties={"InstanceTypes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+    name="AWS::ImageBuilder::InfrastructureConfiguration", properties={"InstanceTypes": TERRAFORM_SET}
 )

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
 _STATELESS: Final = "RuleGroup.RulesSource.StatelessRulesAndCustomActions"
 _MATCHED: Final = f"{_STATELESS}.StatelessRules.*.RuleDefinition.MatchAttributes"
@@ -15,8 +15,8 @@ RULE_GROUP = ResourceType(
     name="AWS::NetworkFirewall::RuleGroup",
     properties={
         f"{_STATELESS}.CustomActions": Prop(kind=KeyedList(("ActionName",)), evidence=TERRAFORM),
-        f"{_MATCHED}.DestinationPorts": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        f"{_MATCHED}.SourcePorts": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        f"{_MATCHED}.DestinationPorts": TERRAFORM_SET,
+        f"{_MATCHED}.SourcePorts": TERRAFORM_SET,
     },
 )
 
@@ -24,10 +24,10 @@ RULE_GROUP = ResourceType(
 FIREWALL_POLICY = ResourceType(
     name="AWS::NetworkFirewall::FirewallPolicy",
     properties={
-        "FirewallPolicy.StatefulDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FirewallPolicy.StatefulDefaultActions": TERRAFORM_SET,
         "FirewallPolicy.StatelessCustomActions": Prop(kind=KeyedList(("ActionName",)), evidence=TERRAFORM),
-        "FirewallPolicy.StatelessDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "FirewallPolicy.StatelessFragmentDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FirewallPolicy.StatelessDefaultActions": TERRAFORM_SET,
+        "FirewallPolicy.StatelessFragmentDefaultActions": TERRAFORM_SET,
     },
 )
 

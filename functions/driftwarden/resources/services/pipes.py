@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType
 
 _PARAMETERS = Prop(
     refuse="Cloud Control cannot read a pipe's parameters; restore them with `aws pipes update-pipe`"
@@ -33,9 +32,7 @@ PIPE = ResourceType(
             kind=ComparisonKind.INSTANT, evidence="PipeSourceKinesisStreamParameters reference"
         ),
         "TargetParameters": _PARAMETERS,
-        "TargetParameters.EcsTaskParameters.PlacementConstraints": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
+        "TargetParameters.EcsTaskParameters.PlacementConstraints": TERRAFORM_SET,
         "TargetParameters.EcsTaskParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),

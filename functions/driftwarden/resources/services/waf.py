@@ -2,53 +2,25 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
-BYTE_MATCH_SET = ResourceType(
-    name="AWS::WAF::ByteMatchSet",
-    properties={
-        "ByteMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+BYTE_MATCH_SET = ResourceType(name="AWS::WAF::ByteMatchSet", properties={"ByteMatchTuples": TERRAFORM_SET})
 
 
-IP_SET = ResourceType(
-    name="AWS::WAF::IPSet",
-    properties={
-        "IPSetDescriptors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+IP_SET = ResourceType(name="AWS::WAF::IPSet", properties={"IPSetDescriptors": TERRAFORM_SET})
 
 
-RULE = ResourceType(
-    name="AWS::WAF::Rule",
-    properties={
-        "Predicates": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+RULE = ResourceType(name="AWS::WAF::Rule", properties={"Predicates": TERRAFORM_SET})
 
 
 SIZE_CONSTRAINT_SET = ResourceType(
-    name="AWS::WAF::SizeConstraintSet",
-    properties={
-        "SizeConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAF::SizeConstraintSet", properties={"SizeConstraints": TERRAFORM_SET}
 )
 
 
 SQL_INJECTION_MATCH_SET = ResourceType(
-    name="AWS::WAF::SqlInjectionMatchSet",
-    properties={
-        "SqlInjectionMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAF::SqlInjectionMatchSet", properties={"SqlInjectionMatchTuples": TERRAFORM_SET}
 )
 
 
-XSS_MATCH_SET = ResourceType(
-    name="AWS::WAF::XssMatchSet",
-    properties={
-        "XssMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+XSS_MATCH_SET = ResourceType(name="AWS::WAF::XssMatchSet", properties={"XssMatchTuples": TERRAFORM_SET})

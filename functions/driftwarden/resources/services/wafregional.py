@@ -2,69 +2,39 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 BYTE_MATCH_SET = ResourceType(
-    name="AWS::WAFRegional::ByteMatchSet",
-    properties={
-        "ByteMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::ByteMatchSet", properties={"ByteMatchTuples": TERRAFORM_SET}
 )
 
 
 GEO_MATCH_SET = ResourceType(
-    name="AWS::WAFRegional::GeoMatchSet",
-    properties={
-        "GeoMatchConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::GeoMatchSet", properties={"GeoMatchConstraints": TERRAFORM_SET}
 )
 
 
-IP_SET = ResourceType(
-    name="AWS::WAFRegional::IPSet",
-    properties={
-        "IPSetDescriptors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+IP_SET = ResourceType(name="AWS::WAFRegional::IPSet", properties={"IPSetDescriptors": TERRAFORM_SET})
 
 
 RATE_BASED_RULE = ResourceType(
-    name="AWS::WAFRegional::RateBasedRule",
-    properties={
-        "MatchPredicates": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::RateBasedRule", properties={"MatchPredicates": TERRAFORM_SET}
 )
 
 
-RULE = ResourceType(
-    name="AWS::WAFRegional::Rule",
-    properties={
-        "Predicates": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
-)
+RULE = ResourceType(name="AWS::WAFRegional::Rule", properties={"Predicates": TERRAFORM_SET})
 
 
 SIZE_CONSTRAINT_SET = ResourceType(
-    name="AWS::WAFRegional::SizeConstraintSet",
-    properties={
-        "SizeConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::SizeConstraintSet", properties={"SizeConstraints": TERRAFORM_SET}
 )
 
 
 SQL_INJECTION_MATCH_SET = ResourceType(
-    name="AWS::WAFRegional::SqlInjectionMatchSet",
-    properties={
-        "SqlInjectionMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::SqlInjectionMatchSet", properties={"SqlInjectionMatchTuples": TERRAFORM_SET}
 )
 
 
 XSS_MATCH_SET = ResourceType(
-    name="AWS::WAFRegional::XssMatchSet",
-    properties={
-        "XssMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::WAFRegional::XssMatchSet", properties={"XssMatchTuples": TERRAFORM_SET}
 )

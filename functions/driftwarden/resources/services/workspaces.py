@@ -3,14 +3,9 @@
 from __future__ import annotations
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
-IP_GROUP = ResourceType(
-    name="AWS::WorkSpaces::WorkspaceIpGroup",
-    properties={"UserRules": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
-)
+IP_GROUP = ResourceType(name="AWS::WorkSpaces::WorkspaceIpGroup", properties={"UserRules": TERRAFORM_SET})
 
 DIRECTORY = ResourceType(
     name="AWS::WorkSpaces::Directory",

@@ -19,11 +19,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.batch import BatchRead
-from driftwarden.resources.spec.comparison import ComparisonMode
+from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.dependencies import Dependency
@@ -32,6 +32,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
+from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.writes import (
@@ -45,6 +46,7 @@ from driftwarden.resources.spec.writes import (
 )
 
 __all__ = [
+    "TERRAFORM_SET",
     "AnyWrite",
     "Call",
     "CustomWrite",
@@ -236,6 +238,10 @@ class Prop:
         if self.remove is not None:
             return ABSENT
         return self.empty if self.default is ABSENT or callable(self.default) else self.default
+
+
+TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)
+"""A list that is unordered according to Terraform's AWS provider, but not to its registry schema."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,8 +8,8 @@ from driftwarden.core.model import Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
 API_KEY = ResourceType(
     name="AWS::ApiGateway::ApiKey",
@@ -32,7 +32,7 @@ def _exceeds_period(plan: Properties) -> bool:
 USAGE_PLAN = ResourceType(
     name="AWS::ApiGateway::UsagePlan",
     properties={
-        "ApiStages": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "ApiStages": TERRAFORM_SET,
         "Quota": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "Throttle": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
     },

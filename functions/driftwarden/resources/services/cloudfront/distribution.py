@@ -19,7 +19,7 @@ from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import CDKD_READER, DOMAIN_NAMES, LIVE_REVERT, RECORDED, TERRAFORM
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 
@@ -132,22 +132,14 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.CacheBehaviors": Prop(
             kind=ComparisonKind.ORDERED, evidence="CacheBehavior reference"
         ),
-        "DistributionConfig.CacheBehaviors.*.FunctionAssociations": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
-        "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
+        "DistributionConfig.CacheBehaviors.*.FunctionAssociations": TERRAFORM_SET,
+        "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
             refuse="a continuous deployment policy links it to another distribution"
         ),
         "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
-        "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
-        "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
+        "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": TERRAFORM_SET,
+        "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.Enabled": Prop(
             warn=RevertWarning("viewers are no longer served", becomes(False))
         ),
@@ -157,7 +149,7 @@ DISTRIBUTION = ResourceType(
             evidence="CloudFront Developer Guide: the first member of a group is its primary origin",
         ),
         "DistributionConfig.Origins": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
-        "DistributionConfig.Origins.*.OriginCustomHeaders": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "DistributionConfig.Origins.*.OriginCustomHeaders": TERRAFORM_SET,
         "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(
             never_defaulted=True,

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import Dependency, only_with
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 REALTIME_LOG_CONFIG = ResourceType(
-    name="AWS::CloudFront::RealtimeLogConfig",
-    properties={"Fields": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+    name="AWS::CloudFront::RealtimeLogConfig", properties={"Fields": TERRAFORM_SET}
 )
 
 

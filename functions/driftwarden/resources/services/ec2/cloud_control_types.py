@@ -9,9 +9,9 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, UNDOCUMENTED
 from driftwarden.resources.spec.supplement import build_object_reader
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 
 EC2_FLEET = ResourceType(
@@ -61,16 +61,10 @@ LAUNCH_TEMPLATE = ResourceType(
             kind=ComparisonKind.INSTANT, evidence="LaunchTemplateSpotMarketOptions reference"
         ),
         "LaunchTemplateData.KeyName": _NEVER_DEFAULTED,
-        "LaunchTemplateData.LicenseSpecifications": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
+        "LaunchTemplateData.LicenseSpecifications": TERRAFORM_SET,
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": TERRAFORM_SET,
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": TERRAFORM_SET,
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": TERRAFORM_SET,
         "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": Prop(
             kind=ComparisonKind.SET,
             evidence="PrivateIpAddressSpecification reference: the primary one is marked",

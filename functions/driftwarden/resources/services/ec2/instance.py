@@ -17,7 +17,7 @@ from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 
 _NOT_FOUND_CODES = ("InvalidInstanceID.NotFound",)
@@ -288,7 +288,7 @@ SPOT_FLEET = ResourceType(
             kind=ComparisonKind.SET,
             evidence="PrivateIpAddressSpecification reference: the primary one is marked",
         ),
-        "SpotFleetRequestConfigData.LaunchTemplateConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "SpotFleetRequestConfigData.LaunchTemplateConfigs": TERRAFORM_SET,
         "SpotFleetRequestConfigData.TargetCapacity": Prop(
             autoscaled_by=scaled_by(
                 "ec2:spot-fleet-request:TargetCapacity", match_resource_id("spot-fleet-request", "Id")

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.sources import RECORDED, UNDOCUMENTED
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 
 CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(
     name="AWS::ECS::ClusterCapacityProviderAssociations",
-    properties={
-        "DefaultCapacityProviderStrategy": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    properties={"DefaultCapacityProviderStrategy": TERRAFORM_SET},
 )
 
 
@@ -25,7 +23,7 @@ DAEMON_TASK_DEFINITION = ResourceType(
 TASK_SET = ResourceType(
     name="AWS::ECS::TaskSet",
     properties={
-        "LoadBalancers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LoadBalancers": TERRAFORM_SET,
         "PlatformVersion": Prop(kind=ComparisonKind.CHOSEN, evidence=RECORDED),
     },
 )

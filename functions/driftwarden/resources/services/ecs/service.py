@@ -34,7 +34,7 @@ from driftwarden.resources.spec.siblings import (
     collect_identifiers,
 )
 from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
 
@@ -184,7 +184,7 @@ SERVICE = ResourceType(
         "Cluster": Prop(response_path="clusterArn"),
         "DeploymentConfiguration": Prop(capitalize_keys("hookDetails"), write=_SERVICE),
         "DeploymentConfiguration.BakeTimeInMinutes": Prop(default=0, evidence=_ROLLING_EVIDENCE),
-        "DeploymentConfiguration.LifecycleHooks": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "DeploymentConfiguration.LifecycleHooks": TERRAFORM_SET,
         "DeploymentConfiguration.LifecycleHooks.*.LifecycleStages": Prop(
             kind=ComparisonKind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
         ),

@@ -23,10 +23,17 @@ from driftwarden.resources.spec.identity import DeployedResource, id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import (
     SCHEMA_DESCRIPTION,
-    TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import (
+    TERRAFORM_SET,
+    Call,
+    ListWrite,
+    Prop,
+    ResourceType,
+    TagWrite,
+    Write,
+)
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
 
 NOT_FOUND_CODES = ("ResourceNotFoundException",)
@@ -230,7 +237,7 @@ RULE = ResourceType(
             evidence="PutTargets reference",
         ),
         "Targets.*.DeadLetterConfig": Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
-        "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Targets.*.EcsParameters.PlacementConstraints": TERRAFORM_SET,
         "Targets.*.EcsParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
         ),

@@ -14,8 +14,8 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import pick_with_defaults, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
-from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write, as_is
 
 
 def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
@@ -183,6 +183,5 @@ CONNECTION = ResourceType(
 )
 
 USER_DEFINED_FUNCTION = ResourceType(
-    name="AWS::Glue::UserDefinedFunction",
-    properties={"ResourceUris": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+    name="AWS::Glue::UserDefinedFunction", properties={"ResourceUris": TERRAFORM_SET}
 )

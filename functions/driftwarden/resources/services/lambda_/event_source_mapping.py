@@ -15,7 +15,7 @@ from driftwarden.resources.spec.iam_actions import (
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
@@ -136,7 +136,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FilterCriteria.Filters": TERRAFORM_SET,
         "FunctionName": Prop(
             read=_read_function_name,
             write=_EVENT_SOURCE_MAPPING,

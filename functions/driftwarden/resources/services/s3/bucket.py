@@ -36,7 +36,7 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import Prop, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, becomes
 
@@ -153,7 +153,7 @@ BUCKET = ParentType(
             write=writes.BY_ID,
             evidence="PutBucketIntelligentTieringConfiguration reference",
         ),
-        "IntelligentTieringConfigurations.*.Tierings": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "IntelligentTieringConfigurations.*.Tierings": TERRAFORM_SET,
         "InventoryConfigurations": Prop(
             map_items(rules.inventory),
             response_path="inventory",
@@ -162,7 +162,7 @@ BUCKET = ParentType(
             write=writes.BY_ID,
             evidence="PutBucketInventoryConfiguration reference",
         ),
-        "InventoryConfigurations.*.OptionalFields": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "InventoryConfigurations.*.OptionalFields": TERRAFORM_SET,
         "LifecycleConfiguration": Prop(
             _convert_lifecycle,
             response_path="lifecycle",
@@ -190,13 +190,11 @@ BUCKET = ParentType(
             successor=lambda transition: {"NoncurrentVersionTransitions": [transition]},
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "LifecycleConfiguration.Rules.*.NoncurrentVersionTransitions": Prop(
-            kind=ComparisonKind.SET, evidence=TERRAFORM
-        ),
+        "LifecycleConfiguration.Rules.*.NoncurrentVersionTransitions": TERRAFORM_SET,
         "LifecycleConfiguration.Rules.*.Transition": Prop(
             successor=lambda transition: {"Transitions": [transition]}, evidence=SCHEMA_DESCRIPTION
         ),
-        "LifecycleConfiguration.Rules.*.Transitions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LifecycleConfiguration.Rules.*.Transitions": TERRAFORM_SET,
         "LoggingConfiguration": Prop(
             rules.logging,
             response_path="logging",

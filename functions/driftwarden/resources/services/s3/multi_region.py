@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 MULTI_REGION_ACCESS_POINT = ResourceType(
-    name="AWS::S3::MultiRegionAccessPoint",
-    properties={
-        "Regions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
-    },
+    name="AWS::S3::MultiRegionAccessPoint", properties={"Regions": TERRAFORM_SET}
 )
