@@ -29,8 +29,7 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.core.yaml_text import try_parse_yaml
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import normalize_ip_protocol
-from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.converters import normalize_cidr, normalize_ip_protocol
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 
 SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {

@@ -10,6 +10,7 @@ import json
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from ipaddress import ip_address, ip_network
 from typing import Any
 
 from driftwarden.core.model import ABSENT
@@ -263,6 +264,14 @@ def normalize_ip_protocol(text: str) -> str:
     return _IP_PROTOCOLS.get(text, text.lower())
 
 
+def normalize_cidr(text: str) -> str:
+    """Normalize an address or CIDR block (`10.20.1.0/16` -> `10.20.0.0/16`); leave other text unchanged."""
+    try:
+        return str(ip_network(text, strict=False)) if "/" in text else str(ip_address(text))
+    except ValueError:
+        return text
+
+
 def sort_by(*fields: str) -> ConvertFunction:
     """Build a converter that sorts objects by the given fields, ignoring case."""
 
@@ -275,3 +284,16 @@ def sort_by(*fields: str) -> ConvertFunction:
 def wrap_items(field: str, convert: ConvertFunction) -> ConvertFunction:
     """Build a read-only converter that converts each element of a list and returns `{field: list}`."""
     return lambda values: {field: [convert(value) for value in values]}
+
+
+def omit_field(name: str) -> Callable[[Any, Any], Any]:
+    """Build a `to_capture_format` that drops an uncaptured field from an object, or from each in a list."""
+
+    def convert(declared: Any, captured: Any) -> Any:
+        if isinstance(declared, list):
+            return [convert(item, captured) for item in declared]
+        if isinstance(declared, Mapping):
+            return {key: value for key, value in declared.items() if key != name}
+        return declared
+
+    return convert

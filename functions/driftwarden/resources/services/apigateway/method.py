@@ -9,18 +9,13 @@ from typing import Any, Final
 
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.apigateway import shared
 from driftwarden.resources.services.apigateway.integration import (
     read_integration,
     read_method_responses,
     to_api_format,
     to_captured_integration,
     to_captured_responses,
-)
-from driftwarden.resources.services.apigateway.shared import (
-    NOT_FOUND_CODES,
-    REST_API,
-    build_patch_write,
-    require_deployment,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.dependencies import only_with
@@ -35,8 +30,8 @@ RESOURCE = ResourceType(
     name="AWS::ApiGateway::Resource",
     service="apigateway",
     camel_case_api=True,
-    not_found_codes=NOT_FOUND_CODES,
-    calls=(Call("GetResource", {"restApiId": REST_API, "resourceId": "{id}"}),),
+    not_found_codes=shared.NOT_FOUND_CODES,
+    calls=(Call("GetResource", {"restApiId": shared.REST_API, "resourceId": "{id}"}),),
     properties={
         "ParentId": Prop(empty=""),
         "PathPart": Prop(),
@@ -100,13 +95,13 @@ def _select_operations(_: ResourceUpdate, request: dict[str, Any], *, removals: 
 
 
 _ID_PARAMS: Final = {"restApiId": "{id.0}", "resourceId": "{id.1}", "httpMethod": "{id.2}"}
-_METHOD = build_patch_write("UpdateMethod", _ID_PARAMS)
+_METHOD = shared.build_patch_write("UpdateMethod", _ID_PARAMS)
 # Scopes are valid only with a user pool authorizer, so they change in one request with the type.
 _AUTHORIZE = replace(_METHOD, finalize_request=_put_scopes_last)
 # An integration can map only the parameters that its method declares (PutIntegration reference).
 _ADD_PARAMETERS = replace(_METHOD, finalize_request=partial(_select_operations, removals=False))
 _REMOVE_PARAMETERS = replace(_METHOD, finalize_request=partial(_select_operations, removals=True))
-_INTEGRATION = build_patch_write("UpdateIntegration", _ID_PARAMS)
+_INTEGRATION = shared.build_patch_write("UpdateIntegration", _ID_PARAMS)
 
 METHOD = ResourceType(
     name="AWS::ApiGateway::Method",
@@ -115,7 +110,7 @@ METHOD = ResourceType(
     service="apigateway",
     camel_case_api=True,
     id_parts=3,
-    not_found_codes=NOT_FOUND_CODES,
+    not_found_codes=shared.NOT_FOUND_CODES,
     calls=(Call("GetMethod", _ID_PARAMS),),
     to_capture_format={"Integration": to_captured_integration, "MethodResponses": to_captured_responses},
     uncaptured=(
@@ -191,5 +186,5 @@ METHOD = ResourceType(
         ),
     ),
     writes=(_AUTHORIZE, _METHOD, _ADD_PARAMETERS, _INTEGRATION, _REMOVE_PARAMETERS),
-    follow_up=require_deployment("OperationName"),
+    follow_up=shared.require_deployment("OperationName"),
 )

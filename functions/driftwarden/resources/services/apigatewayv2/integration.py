@@ -6,12 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.services.apigatewayv2.shared import (
-    API_ID,
-    NOT_FOUND_CODES,
-    clear_extra_keys,
-    require_deployment,
-)
+from driftwarden.resources.services.apigatewayv2 import shared
 from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.protocols import ResourceRead
@@ -64,7 +59,7 @@ def _match_declared_type(response: str, declared: Any) -> Any:
 def _build_id_params(context: ResourceRead) -> Any:
     """Identify the integration, with the type and subtype that Terraform's provider sends in every update."""
     kind = pick("IntegrationType", "IntegrationSubtype")(context.get("main"))
-    return {"ApiId": context.fill(API_ID), "IntegrationId": context.id, **kind}
+    return {"ApiId": context.fill(shared.API_ID), "IntegrationId": context.id, **kind}
 
 
 def _serialize_response_parameters(responses: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, str]]:
@@ -83,14 +78,14 @@ def _flatten_mappings(mappings: Mapping[str, Any]) -> dict[str, str]:
 _INTEGRATION = Write(
     "UpdateIntegration",
     _build_id_params,
-    finalize_request=clear_extra_keys("RequestParameters", "RequestTemplates", "ResponseParameters"),
+    finalize_request=shared.clear_extra_keys("RequestParameters", "RequestTemplates", "ResponseParameters"),
 )
 
 INTEGRATION = ResourceType(
     name="AWS::ApiGatewayV2::Integration",
     service="apigatewayv2",
-    not_found_codes=NOT_FOUND_CODES,
-    calls=(Call("GetIntegration", {"ApiId": API_ID, "IntegrationId": "{id}"}),),
+    not_found_codes=shared.NOT_FOUND_CODES,
+    calls=(Call("GetIntegration", {"ApiId": shared.API_ID, "IntegrationId": "{id}"}),),
     derived_from={"PassthroughBehavior": ("IntegrationType",)},
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
@@ -129,5 +124,5 @@ INTEGRATION = ResourceType(
         ),
     ),
     writes=(_INTEGRATION,),
-    follow_up=require_deployment("Description"),
+    follow_up=shared.require_deployment("Description"),
 )

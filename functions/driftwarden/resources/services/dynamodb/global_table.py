@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.dynamodb import changes, replicas
+from driftwarden.resources.services.dynamodb import changes, replicas, settings
 from driftwarden.resources.services.dynamodb.capacity import (
     resolve_index_warm_throughput,
     resolve_warm_throughput,
@@ -20,17 +20,6 @@ from driftwarden.resources.services.dynamodb.declared import (
     extract_table_settings,
 )
 from driftwarden.resources.services.dynamodb.replicas import build_replica_arn
-from driftwarden.resources.services.dynamodb.settings import (
-    NOT_CONFIGURED,
-    NOT_FOUND_CODES,
-    convert_encryption,
-    convert_kinesis_destinations,
-    convert_recovery,
-    convert_stream,
-    convert_ttl,
-    key_and_projection,
-    warm_throughput,
-)
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import non_empty, pick, tag_list
@@ -68,10 +57,10 @@ def _read(context: ResourceRead) -> Mapping[str, Any]:
         "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
         "BillingMode": get_path(table, "BillingModeSummary.BillingMode"),
         "TableClass": get_path(table, "TableClassSummary.TableClass"),
-        "StreamSpecification": convert_stream(table.get("StreamSpecification", {})),
+        "StreamSpecification": settings.convert_stream(table.get("StreamSpecification", {})),
         "SSESpecification": _convert_encryption(table),
         "TimeToLiveSpecification": _read_setting(
-            context, "DescribeTimeToLive", "TimeToLiveDescription", convert_ttl, context.region
+            context, "DescribeTimeToLive", "TimeToLiveDescription", settings.convert_ttl, context.region
         ),
         "WriteOnDemandThroughputSettings": pick("MaxWriteRequestUnits")(table.get("OnDemandThroughput", {})),
         "WriteProvisionedThroughputSettings": _read_capacity(context, table, "Write") if provisioned else {},
@@ -91,7 +80,7 @@ def _drop_absent(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 def _convert_encryption(table: Mapping[str, Any]) -> Any:
     """Convert table-level encryption. The KMS key is a replica property."""
-    result = convert_encryption(table.get("SSEDescription", {}))
+    result = settings.convert_encryption(table.get("SSEDescription", {}))
     return result if result is ABSENT else pick("SSEEnabled", "SSEType")(result)
 
 
@@ -101,8 +90,8 @@ def _read_index(
     declared = index_by("IndexName", context.properties.get("GlobalSecondaryIndexes"))
     return {
         **extract_read_capacity(table, index, declared.get(index.get("IndexName", ""), {})),
-        **key_and_projection(index),
-        **_wrap_non_empty("WarmThroughput", warm_throughput(index.get("WarmThroughput", {}))),
+        **settings.key_and_projection(index),
+        **_wrap_non_empty("WarmThroughput", settings.warm_throughput(index.get("WarmThroughput", {}))),
         **_read_throughput(context, index, "Write", provisioned),
     }
 
@@ -156,8 +145,8 @@ def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region
     tracking = _pick_target_tracking(_find_target_tracking(_get_or_empty(policies, "ScalingPolicies")))
     if "TargetValue" not in tracking:
         return {}
-    settings = {**limits, "TargetTrackingScalingPolicyConfiguration": tracking}
-    return {f"{direction}CapacityAutoScalingSettings": settings}
+    scaling = {**limits, "TargetTrackingScalingPolicyConfiguration": tracking}
+    return {f"{direction}CapacityAutoScalingSettings": scaling}
 
 
 def _get_or_empty(response: Any, path: str) -> Any:
@@ -225,13 +214,13 @@ def _read_replica(
             context, "DescribeContributorInsights", "", convert_insights, region
         ),
         "PointInTimeRecoverySpecification": _read_setting(
-            context, "DescribeContinuousBackups", backups, convert_recovery, region
+            context, "DescribeContinuousBackups", backups, settings.convert_recovery, region
         ),
         "KinesisStreamSpecification": _read_setting(
             context,
             "DescribeKinesisStreamingDestination",
             "KinesisDataStreamDestinations",
-            convert_kinesis_destinations,
+            settings.convert_kinesis_destinations,
             region,
         ),
         "Tags": _read_tags(context, table, region),
@@ -244,7 +233,7 @@ def _read_setting(
     context: ResourceRead, operation: str, path: str, convert: Callable[[Any], Any], region: str
 ) -> Any:
     response = context.call(
-        operation, {"TableName": context.id}, not_configured_codes=NOT_CONFIGURED, region=region
+        operation, {"TableName": context.id}, not_configured_codes=settings.NOT_CONFIGURED, region=region
     )
     result = get_path(response, path)
     return ABSENT if result is ABSENT else convert(result)
@@ -258,7 +247,7 @@ def _read_tags(context: ResourceRead, table: Mapping[str, Any], region: str) -> 
     tags = context.call(
         "ListTagsOfResource",
         {"ResourceArn": arn},
-        not_configured_codes=() if region == context.region else NOT_CONFIGURED,
+        not_configured_codes=() if region == context.region else settings.NOT_CONFIGURED,
         paginate_path="Tags",
         region=region,
     )
@@ -291,7 +280,7 @@ GLOBAL_TABLE = ParentType(
     console_page="dynamodbv2/home#table?name={id}",
     restore="dynamodb:RestoreTableFromBackup (point-in-time recovery leaves a backup for 35 days)",
     service="dynamodb",
-    not_found_codes=NOT_FOUND_CODES,
+    not_found_codes=settings.NOT_FOUND_CODES,
     extra_read_calls=(
         Call("DescribeTable"),
         Call("DescribeTimeToLive"),

@@ -7,30 +7,12 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.services.dynamodb import capacity, changes
-from driftwarden.resources.services.dynamodb.capacity import (
-    resolve_index_warm_throughput,
-    resolve_warm_throughput,
-)
+from driftwarden.resources.services.dynamodb import capacity, changes, settings
 from driftwarden.resources.services.dynamodb.children import TABLE_CHILDREN
 from driftwarden.resources.services.dynamodb.declared import (
     INSIGHTS,
     read_index_insights,
     read_stream_settings,
-)
-from driftwarden.resources.services.dynamodb.settings import (
-    NOT_CONFIGURED,
-    NOT_FOUND_CODES,
-    convert_contributor_insights,
-    convert_encryption,
-    convert_kinesis_destinations,
-    convert_recovery,
-    convert_resource_policy,
-    convert_stream,
-    convert_ttl,
-    key_and_projection,
-    vector_index,
-    warm_throughput,
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
@@ -52,7 +34,7 @@ _on_demand = pick("MaxReadRequestUnits", "MaxWriteRequestUnits")
 _THROUGHPUTS: Final = {
     "ProvisionedThroughput": _provisioned,
     "OnDemandThroughput": _on_demand,
-    "WarmThroughput": warm_throughput,
+    "WarmThroughput": settings.warm_throughput,
 }
 
 
@@ -79,7 +61,7 @@ def _read_global_indexes(context: ResourceRead) -> Any:
 def _read_global_index(
     context: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
 ) -> dict[str, Any]:
-    index: dict[str, Any] = key_and_projection(response)
+    index: dict[str, Any] = settings.key_and_projection(response)
     for name, units in _THROUGHPUTS.items():
         if response.get(name) and (not context.properties or _declares_throughput(declared, name)):
             index[name] = units(response[name])
@@ -89,7 +71,7 @@ def _read_global_index(
 
 def _read_stream(context: ResourceRead) -> Any:
     """Read the stream, including the policy and tags that cdkd does not capture."""
-    live = convert_stream(context.get("main.StreamSpecification", {}))
+    live = settings.convert_stream(context.get("main.StreamSpecification", {}))
     if live is ABSENT:
         return live
     declared = context.get("props.StreamSpecification", {})
@@ -100,7 +82,7 @@ def _read_warm_throughput(context: ResourceRead) -> Any:
     if context.properties and not _declares_throughput(context.properties, "WarmThroughput"):
         return ABSENT
     response = context.get("main.WarmThroughput")
-    return ABSENT if response is ABSENT else warm_throughput(response)
+    return ABSENT if response is ABSENT else settings.warm_throughput(response)
 
 
 def _update_kinesis_destination(update: ResourceUpdate) -> None:
@@ -158,7 +140,7 @@ TABLE = ParentType(
     console_page="dynamodbv2/home#table?name={id}",
     restore="dynamodb:RestoreTableFromBackup (point-in-time recovery leaves a backup for 35 days)",
     service="dynamodb",
-    not_found_codes=NOT_FOUND_CODES,
+    not_found_codes=settings.NOT_FOUND_CODES,
     calls=(
         Call("DescribeTable", {"TableName": "{id}"}, result_path="Table", status_path="TableStatus"),
         Call(
@@ -173,34 +155,34 @@ TABLE = ParentType(
             {"TableName": "{id}"},
             result_path="ContinuousBackupsDescription.PointInTimeRecoveryDescription",
             result_key="recovery",
-            not_configured_codes=NOT_CONFIGURED,
+            not_configured_codes=settings.NOT_CONFIGURED,
         ),
         Call(
             "DescribeTimeToLive",
             {"TableName": "{id}"},
             result_path="TimeToLiveDescription",
             result_key="expiry",
-            not_configured_codes=NOT_CONFIGURED,
+            not_configured_codes=settings.NOT_CONFIGURED,
         ),
         Call(
             "GetResourcePolicy",
             {"ResourceArn": "{main.TableArn}"},
             result_path="Policy",
             result_key="policy",
-            not_configured_codes=(*NOT_CONFIGURED, "PolicyNotFoundException"),
+            not_configured_codes=(*settings.NOT_CONFIGURED, "PolicyNotFoundException"),
         ),
         Call(
             "DescribeKinesisStreamingDestination",
             {"TableName": "{id}"},
             result_path="KinesisDataStreamDestinations",
             result_key="streams",
-            not_configured_codes=NOT_CONFIGURED,
+            not_configured_codes=settings.NOT_CONFIGURED,
         ),
         Call(
             "DescribeContributorInsights",
             {"TableName": "{id}"},
             result_key="insights",
-            not_configured_codes=NOT_CONFIGURED,
+            not_configured_codes=settings.NOT_CONFIGURED,
         ),
     ),
     update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
@@ -224,7 +206,7 @@ TABLE = ParentType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ContributorInsightsSpecification": Prop(
-            convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
+            settings.convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
         ),
         "DeletionProtectionEnabled": Prop(
             write=changes.PROTECTION,
@@ -244,7 +226,7 @@ TABLE = ParentType(
                 "the keys and projection of an index can only be set at creation", capacity.changes_index_keys
             ),
             evidence=TERRAFORM,
-            controlled_by=resolve_index_warm_throughput,
+            controlled_by=capacity.resolve_index_warm_throughput,
         ),
         "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
             "index", "Read"
@@ -254,7 +236,7 @@ TABLE = ParentType(
         ),
         "KeySchema": Prop(),
         "KinesisStreamSpecification": Prop(
-            convert_kinesis_destinations,
+            settings.convert_kinesis_destinations,
             response_path="streams",
             dependent_actions=("kinesis:PutRecords",),
             write=_KINESIS_DESTINATION,
@@ -263,7 +245,9 @@ TABLE = ParentType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "LocalSecondaryIndexes": Prop(
-            non_empty(map_items(key_and_projection)), kind=KeyedList(("IndexName",)), evidence=TERRAFORM
+            non_empty(map_items(settings.key_and_projection)),
+            kind=KeyedList(("IndexName",)),
+            evidence=TERRAFORM,
         ),
         "OnDemandThroughput": Prop(
             non_empty(_on_demand),
@@ -272,7 +256,7 @@ TABLE = ParentType(
             unset={},
         ),
         "PointInTimeRecoverySpecification": Prop(
-            convert_recovery,
+            settings.convert_recovery,
             response_path="recovery",
             write=_RECOVERY,
             serialize=changes.serialize_recovery,
@@ -292,7 +276,7 @@ TABLE = ParentType(
         "ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop("table", "Read"),
         "ProvisionedThroughput.WriteCapacityUnits": _build_autoscaled_prop("table", "Write"),
         "ResourcePolicy": Prop(
-            non_empty(convert_resource_policy),
+            non_empty(settings.convert_resource_policy),
             response_path="policy",
             never_defaulted=True,
             write=_RESOURCE_POLICY,
@@ -302,7 +286,7 @@ TABLE = ParentType(
             evidence=RECORDED,
         ),
         "SSESpecification": Prop(
-            convert_encryption,
+            settings.convert_encryption,
             response_path="SSEDescription",
             dependent_actions=KEY_GRANT,
             write=changes.SETTINGS,
@@ -325,7 +309,7 @@ TABLE = ParentType(
         "TableName": Prop(),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "TimeToLiveSpecification": Prop(
-            convert_ttl,
+            settings.convert_ttl,
             response_path="expiry",
             default={"Enabled": False},
             write=changes.TTL,
@@ -341,14 +325,14 @@ TABLE = ParentType(
                 changes.changes_ttl_attribute,
             )
         ),
-        "VectorIndexes": Prop(non_empty(map_items(vector_index))),
+        "VectorIndexes": Prop(non_empty(map_items(settings.vector_index))),
         "WarmThroughput": Prop(
             read=_read_warm_throughput,
             write=changes.SETTINGS,
             serialize=as_is,
             rewritten_reason="DynamoDB raises it as traffic grows",
             evidence=UNDOCUMENTED,
-            controlled_by=resolve_warm_throughput,
+            controlled_by=capacity.resolve_warm_throughput,
         ),
         "WarmThroughput.ReadUnitsPerSecond": Prop(
             refuse=RevertWarning("warm throughput can only rise", decreases)

@@ -7,8 +7,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.services.ec2.by_id import build_id_batch
-from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.siblings import SiblingLookup

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.children import (
     list_call,
     pair_fields,
 )
-from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.converters import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template

@@ -6,8 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.ec2.by_id import build_id_batch
-from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.protocols import ResourceRead

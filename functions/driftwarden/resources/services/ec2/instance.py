@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.services.ec2 import instance_parts as parts
-from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.services.ec2.common import TAGS
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows

@@ -8,15 +8,12 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.services.ec2.association import build_association_finder
-from driftwarden.resources.services.ec2.by_id import build_id_batch
 from driftwarden.resources.services.ec2.children import ROUTE_TABLE_CHILDREN
-from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.converters import normalize_cidr, tag_list
 from driftwarden.resources.spec.dependencies import follows, mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
-from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write

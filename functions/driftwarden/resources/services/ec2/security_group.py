@@ -9,7 +9,7 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.security_group_ids import GROUP_ATTRIBUTES
 from driftwarden.resources.services.ec2.security_group_rules import (
     ANY_PORT,
@@ -26,7 +26,6 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     split_by_peer,
 )
 from driftwarden.resources.services.ec2.service_rules import find_emr_rules
-from driftwarden.resources.services.ec2.tags import TAGS
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, normalize_ip_protocol, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate

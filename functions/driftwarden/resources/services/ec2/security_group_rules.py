@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.resources.spec.converters import normalize_ip_protocol
-from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.converters import normalize_cidr, normalize_ip_protocol
 
 WITH_PORTS: Final = frozenset({"tcp", "udp", "icmp", "icmpv6"})
 _CIDRS: Final = frozenset({"CidrIp", "CidrIpv6"})

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Final
 
-from driftwarden.core.model import UNKNOWN, ResourceState
-from driftwarden.resources.services.ecs import dependencies
-from driftwarden.resources.services.ecs.children import CLUSTER_CHILDREN
-from driftwarden.resources.services.ecs.requests import (
-    build_extractor,
-    build_tag_write,
-    get_resource_name,
-)
+from driftwarden.core.model import UNKNOWN, ResourceState, SeverityLevel
+from driftwarden.resources.services.ecs import dependencies, requests
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
-from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    list_call,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list
 from driftwarden.resources.spec.siblings import (
@@ -30,7 +31,7 @@ from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 
 _CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
-_CLUSTER_TAGS = build_tag_write("{clusterArn}")
+_CLUSTER_TAGS = requests.build_tag_write("{clusterArn}")
 
 
 def _build_association_finder(field: str) -> OwnedElementsFinder:
@@ -40,6 +41,47 @@ def _build_association_finder(field: str) -> OwnedElementsFinder:
                 yield from list_or_empty(other.properties.get(field))
 
     return find_elements
+
+
+_LIST_SERVICES = list_call("ListServices", {"cluster": "{id}", "maxResults": 100}, "serviceArns")
+_DESCRIBE_SERVICE = Call("DescribeServices", {"cluster": "{id}"}, result_path="services.0")
+_DEFINITION: Final = (
+    "taskDefinition",
+    "launchType",
+    "networkConfiguration",
+    "loadBalancers",
+    "enableExecuteCommand",
+)
+
+
+def _describe_service(service: Child, read: ChildRead) -> Child:
+    details = read.fetch(_DESCRIBE_SERVICE, services=[service["serviceArn"]])
+    return {name: details[name] for name in _DEFINITION if name in details}
+
+
+def _get_service_names(record: ResourceState) -> list[str]:
+    """Return the name in a service ARN, in `ARN|cluster` (Cloud Control) or in `cluster|name`."""
+    parts = record.physical_id.split("|")
+    return [next((part for part in parts if ":service/" in part), parts[-1]).rpartition("/")[2]]
+
+
+_CLUSTER_CHILDREN = (
+    ChildCollection(
+        name="Services",
+        calls=(_LIST_SERVICES, _DESCRIBE_SERVICE),
+        list_children=lambda read: [{"serviceArn": arn} for arn in read.fetch(_LIST_SERVICES)],
+        identity=lambda service: service["serviceArn"].rpartition("/")[2],
+        describe=_describe_service,
+        declared_by=(
+            DeclaredBy("AWS::ECS::Service", "Cluster", _get_service_names),
+            DeclaredBy("AWS::ECS::ExpressGatewayService", "Cluster", _get_service_names),
+        ),
+        created_by="CreateService",
+        level=SeverityLevel.HIGH,
+        effect="An added service runs tasks in the cluster",
+        removal="a service runs workloads",
+    ),
+)
 
 
 CLUSTER = ParentType(
@@ -52,7 +94,7 @@ CLUSTER = ParentType(
         Call(
             "DescribeClusters",
             {"clusters": ["{id}"], "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
-            result_path=build_extractor("DescribeClusters", "clusters", "clusterName"),
+            result_path=requests.build_extractor("DescribeClusters", "clusters", "clusterName"),
         ),
     ),
     batches=(
@@ -61,11 +103,11 @@ CLUSTER = ParentType(
             {"clusters": RESOURCE_NAMES, "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
             "clusters",
             "clusterName",
-            name=get_resource_name,
+            name=requests.get_resource_name,
             max_names=100,
         ),
     ),
-    children=CLUSTER_CHILDREN,
+    children=_CLUSTER_CHILDREN,
     properties={
         "CapacityProviders": Prop(
             empty=[],

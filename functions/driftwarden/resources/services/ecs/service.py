@@ -7,25 +7,21 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import get_value
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.services.ecs import dependencies
-from driftwarden.resources.services.ecs.controllers import (
-    is_daemon_count,
-    is_latest_platform,
-    is_released_revision,
-)
-from driftwarden.resources.services.ecs.follow_ups import NEW_TASKS
-from driftwarden.resources.services.ecs.requests import (
-    build_extractor,
-    build_tag_write,
-    get_resource_name,
-    split_id,
-)
+from driftwarden.resources.services.ecs import dependencies, requests
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.blue_green import is_other_group_of_pair
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import accept_if, accept_new_default
+from driftwarden.resources.spec.controllers import (
+    ControlledValue,
+    accept_if,
+    accept_new_default,
+    get_setting,
+    is_later_version,
+)
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
+from driftwarden.resources.spec.follow_ups import FollowUp, get_text
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import (
@@ -42,7 +38,7 @@ from driftwarden.resources.spec.warnings import RevertWarning, decreases
 def _get_cluster(context: ResourceRead) -> str:
     """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
     if len(context.parts) > 1:
-        return split_id(context)[0]
+        return requests.split_id(context)[0]
     resource = context.id.rpartition(":")[2].split("/") if context.id.startswith("arn:") else []
     if len(resource) == len(("service", "cluster", "name")):
         return resource[1]
@@ -114,7 +110,7 @@ _SERVICE = Write(
 )
 _ROLLING_EVIDENCE: Final = "DeploymentConfiguration reference, and services that predate this setting"
 _REDEPLOY_WARNING: Final = "a new deployment starts"
-_SERVICE_TAGS = build_tag_write("{serviceArn}")
+_SERVICE_TAGS = requests.build_tag_write("{serviceArn}")
 
 
 def _is_service(record: ResourceState, resource: str) -> bool:
@@ -125,10 +121,60 @@ def _is_service(record: ResourceState, resource: str) -> bool:
     return name in collect_identifiers(record, "ServiceName") and cluster == declared
 
 
+def _is_daemon_count(value: ControlledValue) -> bool:
+    """Match the task count of a daemon service, which follows the number of container instances."""
+    return bool(get_setting(value.record, "SchedulingStrategy") == "DAEMON")
+
+
+def _is_released_revision(value: ControlledValue) -> bool:
+    """Match another revision of the task definition, if CodeDeploy or an external controller deploys it."""
+    if get_setting(value.record, "DeploymentController.Type") not in ("CODE_DEPLOY", "EXTERNAL"):
+        return False
+    before, after = (str(arn).rpartition("/")[2].partition(":")[0] for arn in (value.expected, value.actual))
+    return before == after
+
+
+def _is_latest_platform(value: ControlledValue) -> bool:
+    """Match a newer Fargate platform on a service that does not pin one."""
+    return value.declared in (ABSENT, "LATEST") and is_later_version(
+        value.expected, value.actual, fixed_parts=0
+    )
+
+
 def _find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[Any]:
     """Ignore the uncaptured strategy of a service without a launch type, which inherits the cluster's."""
     if "LaunchType" not in record.properties and record.observed is None:
         yield ALL_ELEMENTS
+
+
+def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[str, ...]]:
+    # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
+    *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
+    *prefix, name = service.split("/")
+    cluster = next(iter((*prefix[1:], *clusters)), get_text(record, "Cluster", "default"))
+    target = ("--cluster", cluster, "--service", name)
+    controller = get_value(record.properties, ("DeploymentController", "Type"))
+    if controller == "CODE_DEPLOY":
+        yield "ecs", "deploy", *target, "--task-definition", "TASK_FILE", "--codedeploy-appspec", "APPSPEC"
+    elif controller == "EXTERNAL":
+        yield "ecs", "create-task-set", *target, "--task-definition", "TASK_DEFINITION"
+    else:
+        yield "ecs", "update-service", *target, "--force-new-deployment"
+
+
+_NEW_TASKS: Final = FollowUp(
+    "running tasks keep the old setting until a deployment replaces them",
+    _list_deploy_commands,
+    # UpdateService reference: these describe tasks, but start no deployment.
+    only=(
+        "EnableECSManagedTags",
+        "EnableExecuteCommand",
+        "PlacementConstraints",
+        "PlacementStrategies",
+        "PlacementStrategy",
+        "PropagateTags",
+    ),
+)
 
 
 def _drop_daemon_count(model: Model, _: Properties) -> None:
@@ -148,10 +194,10 @@ SERVICE = ResourceType(
             "DescribeServices",
             {
                 "cluster": _get_cluster,
-                "services": [lambda context: split_id(context)[-1]],
+                "services": [lambda context: requests.split_id(context)[-1]],
                 "include": ["TAGS"],
             },
-            result_path=build_extractor("DescribeServices", "services", "serviceName"),
+            result_path=requests.build_extractor("DescribeServices", "services", "serviceName"),
         ),
     ),
     batches=(
@@ -160,7 +206,7 @@ SERVICE = ResourceType(
             {"cluster": _get_cluster, "services": RESOURCE_NAMES, "include": ["TAGS"]},
             "services",
             "serviceName",
-            name=get_resource_name,
+            name=requests.get_resource_name,
             max_names=10,
         ),
     ),
@@ -196,7 +242,7 @@ SERVICE = ResourceType(
             write=_SERVICE,
             warn=RevertWarning("tasks are stopped", decreases),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service),
-            controlled_by=accept_if(is_daemon_count),
+            controlled_by=accept_if(_is_daemon_count),
             evidence="CreateService reference",
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
@@ -237,7 +283,7 @@ SERVICE = ResourceType(
             warn=_REDEPLOY_WARNING,
             kind=ComparisonKind.CHOSEN,
             evidence=SCHEMA_DESCRIPTION,
-            controlled_by=accept_if(is_latest_platform),
+            controlled_by=accept_if(_is_latest_platform),
         ),
         "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
         "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),
@@ -251,7 +297,7 @@ SERVICE = ResourceType(
             dependent_actions=("iam:PassRole",),
             write=_SERVICE,
             warn="later deployments by other pipelines are rolled back",
-            controlled_by=accept_if(is_released_revision),
+            controlled_by=accept_if(_is_released_revision),
             evidence="UpdateService reference",
         ),
         "VolumeConfigurations": Prop(response_path=None),
@@ -265,7 +311,7 @@ SERVICE = ResourceType(
     },
     dependencies=dependencies.SERVICE_DEPENDENCIES,
     writes=(_SERVICE, _SERVICE_TAGS),
-    follow_up=NEW_TASKS,
+    follow_up=_NEW_TASKS,
     update_handler=UpdateHandler(
         not_resent=("ForceNewDeployment",),
         finalize_model=_drop_daemon_count,

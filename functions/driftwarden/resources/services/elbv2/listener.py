@@ -7,16 +7,8 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.services.elbv2.children import LISTENER_CHILDREN
-from driftwarden.resources.services.elbv2.common import (
-    TAGS,
-    TAGS_BATCH,
-    build_arn_batch,
-    build_attributes_call,
-    build_attributes_write,
-    build_tags_call,
-    normalize_attributes,
-)
 from driftwarden.resources.spec.blue_green import resolve_forward_action
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -127,7 +119,7 @@ _FIELD_BUILDERS: Final[Mapping[str, Callable[[ResourceUpdate], Any]]] = {
 _LISTENER = CustomWrite(
     _modify_listener, ("ModifyListener", "AddListenerCertificates", "RemoveListenerCertificates")
 )
-_ATTRIBUTES = build_attributes_write("ModifyListenerAttributes", "ListenerArn")
+_ATTRIBUTES = common.build_attributes_write("ModifyListenerAttributes", "ListenerArn")
 
 
 def _find_sibling_certificates(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
@@ -154,10 +146,13 @@ LISTENER = ParentType(
     not_found_codes=_NOT_FOUND,
     calls=(
         Call("DescribeListeners", {"ListenerArns": ["{id}"]}, result_path="Listeners.0"),
-        build_attributes_call("DescribeListenerAttributes", "ListenerArn"),
-        build_tags_call(_NOT_FOUND),
+        common.build_attributes_call("DescribeListenerAttributes", "ListenerArn"),
+        common.build_tags_call(_NOT_FOUND),
     ),
-    batches=(build_arn_batch("DescribeListeners", "ListenerArns", "Listeners", "ListenerArn"), TAGS_BATCH),
+    batches=(
+        common.build_arn_batch("DescribeListeners", "ListenerArns", "Listeners", "ListenerArn"),
+        common.TAGS_BATCH,
+    ),
     children=LISTENER_CHILDREN,
     derived_from={"SslPolicy": ("Protocol",), "MutualAuthentication": ("Protocol",)},
     properties={
@@ -183,7 +178,7 @@ LISTENER = ParentType(
             kind=KeyedList(("TargetGroupArn",)), evidence=TERRAFORM
         ),
         "ListenerAttributes": Prop(
-            normalize_attributes,
+            common.normalize_attributes,
             response_path="attributes",
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
@@ -198,7 +193,7 @@ LISTENER = ParentType(
             refuse=RevertWarning("a listener requires Protocol", becomes_empty),
         ),
         "SslPolicy": Prop(write=_LISTENER),
-        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=common.TAGS),
     },
     dependencies=(
         only_with("Protocol", *sorted(_SECURE), paths=_SECURE_ONLY, evidence="ModifyListener reference"),
@@ -212,7 +207,7 @@ LISTENER = ParentType(
             evidence="Terraform's aws_lb_listener",
         ),
     ),
-    writes=(_LISTENER, _ATTRIBUTES, TAGS),
+    writes=(_LISTENER, _ATTRIBUTES, common.TAGS),
     update_handler=UpdateHandler(
         resent_if_known=("DefaultActions.*.AuthenticateOidcConfig.ClientSecret",),
         finalize_model=_finalize_actions,

@@ -7,16 +7,8 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.services.elbv2.children import LOAD_BALANCER_CHILDREN
-from driftwarden.resources.services.elbv2.common import (
-    TAGS,
-    TAGS_BATCH,
-    build_arn_batch,
-    build_attributes_call,
-    build_attributes_write,
-    build_tags_call,
-    normalize_attributes,
-)
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
@@ -84,7 +76,7 @@ _CAPACITY_RESERVATION = Write("ModifyCapacityReservation", {"LoadBalancerArn": "
 _RESET_CAPACITY_RESERVATION = Write(
     "ModifyCapacityReservation", {"LoadBalancerArn": "{id}", "ResetCapacityReservation": True}
 )
-_ATTRIBUTES = build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalancerArn")
+_ATTRIBUTES = common.build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalancerArn")
 
 LOAD_BALANCER = ParentType(
     name="AWS::ElasticLoadBalancingV2::LoadBalancer",
@@ -107,12 +99,14 @@ LOAD_BALANCER = ParentType(
             # Partitions and emulators without capacity reservations do not know the operation.
             not_configured_codes=("InvalidAction",),
         ),
-        build_attributes_call("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
-        build_tags_call(_NOT_FOUND),
+        common.build_attributes_call("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
+        common.build_tags_call(_NOT_FOUND),
     ),
     batches=(
-        build_arn_batch("DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"),
-        TAGS_BATCH,
+        common.build_arn_batch(
+            "DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"
+        ),
+        common.TAGS_BATCH,
     ),
     children=LOAD_BALANCER_CHILDREN,
     properties={
@@ -126,7 +120,7 @@ LOAD_BALANCER = ParentType(
             request_path="IpamPools.Ipv4IpamPoolId",
         ),
         "LoadBalancerAttributes": Prop(
-            normalize_attributes,
+            common.normalize_attributes,
             response_path="attributes",
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
@@ -173,7 +167,7 @@ LOAD_BALANCER = ParentType(
             warn=RevertWarning("connections through the removed subnets are dropped", removes_elements),
             refuse=RevertWarning("it would be left without any subnet", becomes_empty),
         ),
-        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=common.TAGS),
         "Type": Prop(),
     },
     dependencies=(follows("Subnets", paths=("SubnetMappings",), evidence="SetSubnets reference"),),
@@ -186,6 +180,6 @@ LOAD_BALANCER = ParentType(
         _CAPACITY_RESERVATION,
         _RESET_CAPACITY_RESERVATION,
         _ATTRIBUTES,
-        TAGS,
+        common.TAGS,
     ),
 )

@@ -7,19 +7,10 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties, ResourceState
-from driftwarden.resources.services.elbv2.common import (
-    TAGS,
-    TAGS_BATCH,
-    build_arn_batch,
-    build_attributes_call,
-    build_attributes_write,
-    build_tags_call,
-    normalize_attributes,
-)
+from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.spec.blue_green import find_target_group_pairs
-from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import pick, tag_list
+from driftwarden.resources.spec.converters import omit_field, pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -94,7 +85,7 @@ _TARGETS = CustomWrite(
     _set_targets, ("RegisterTargets", "DeregisterTargets"), check=_check_targets_declared, can_unset=False
 )
 _TARGET_GROUP = Write("ModifyTargetGroup", {"TargetGroupArn": "{id}"})
-_ATTRIBUTES = build_attributes_write("ModifyTargetGroupAttributes", "TargetGroupArn")
+_ATTRIBUTES = common.build_attributes_write("ModifyTargetGroupAttributes", "TargetGroupArn")
 
 
 def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
@@ -149,7 +140,7 @@ TARGET_GROUP = ResourceType(
     evidence="CreateTargetGroup reference",
     calls=(
         Call("DescribeTargetGroups", {"TargetGroupArns": ["{id}"]}, result_path="TargetGroups.0"),
-        build_attributes_call("DescribeTargetGroupAttributes", "TargetGroupArn"),
+        common.build_attributes_call("DescribeTargetGroupAttributes", "TargetGroupArn"),
         Call(
             "DescribeTargetHealth",
             {"TargetGroupArn": "{id}"},
@@ -158,11 +149,11 @@ TARGET_GROUP = ResourceType(
             default=[],
             not_configured_codes=_NOT_FOUND,
         ),
-        build_tags_call(_NOT_FOUND),
+        common.build_tags_call(_NOT_FOUND),
     ),
     batches=(
-        build_arn_batch("DescribeTargetGroups", "TargetGroupArns", "TargetGroups", "TargetGroupArn"),
-        TAGS_BATCH,
+        common.build_arn_batch("DescribeTargetGroups", "TargetGroupArns", "TargetGroups", "TargetGroupArn"),
+        common.TAGS_BATCH,
     ),
     to_capture_format={"Targets": omit_field("QuicServerId")},
     derived_from={"HealthCheckPath": ("HealthCheckProtocol",), "Matcher": ("HealthCheckProtocol",)},
@@ -197,10 +188,10 @@ TARGET_GROUP = ResourceType(
         "Port": Prop(),
         "Protocol": Prop(),
         "ProtocolVersion": Prop(),
-        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=common.TAGS),
         "TargetControlPort": Prop(),
         "TargetGroupAttributes": Prop(
-            normalize_attributes,
+            common.normalize_attributes,
             response_path="attributes",
             kind=ComparisonKind.ATTRIBUTES,
             write=_ATTRIBUTES,
@@ -247,5 +238,5 @@ TARGET_GROUP = ResourceType(
             evidence=ERROR_MESSAGE,
         ),
     ),
-    writes=(_TARGETS, _TARGET_GROUP, _ATTRIBUTES, TAGS),
+    writes=(_TARGETS, _TARGET_GROUP, _ATTRIBUTES, common.TAGS),
 )

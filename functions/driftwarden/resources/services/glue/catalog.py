@@ -9,10 +9,9 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.crawled import resolve_crawled_table
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
-from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
-from driftwarden.resources.spec.converters import pick_with_defaults, tag_map
+from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write, as_is

@@ -7,13 +7,9 @@ from typing import Any, Final
 
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.iam import principal_writes
 from driftwarden.resources.services.iam.children import GROUP_CHILDREN, USER_CHILDREN
 from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call, get_sibling_policy_names
-from driftwarden.resources.services.iam.principal_writes import (
-    build_inline_policies_write,
-    build_managed_policies_write,
-    build_user_groups_write,
-)
 from driftwarden.resources.services.iam.siblings import (
     find_sibling_group_memberships,
     find_sibling_inline_policies,
@@ -175,8 +171,8 @@ _UPDATE_ROLE: Final = Write("UpdateRole", _ROLE, finalize_request=_preserve_desc
 _ROLE_DESCRIPTION: Final = Write("UpdateRoleDescription", _ROLE)
 _TRUST: Final = Write("UpdateAssumeRolePolicy", _ROLE)
 _ROLE_BOUNDARY, _DELETE_ROLE_BOUNDARY = _build_boundary_writes("Role")
-_ROLE_MANAGED: Final = build_managed_policies_write("Role")
-_ROLE_INLINE: Final = build_inline_policies_write("Role")
+_ROLE_MANAGED: Final = principal_writes.build_managed_policies_write("Role")
+_ROLE_INLINE: Final = principal_writes.build_inline_policies_write("Role")
 _ROLE_TAGS: Final = TagWrite("TagRole", "UntagRole", _ROLE)
 
 ROLE = ResourceType(
@@ -229,9 +225,9 @@ ROLE = ResourceType(
 )
 
 _USER_BOUNDARY, _DELETE_USER_BOUNDARY = _build_boundary_writes("User")
-_USER_MANAGED: Final = build_managed_policies_write("User")
-_USER_GROUPS: Final = build_user_groups_write()
-_USER_INLINE: Final = build_inline_policies_write("User")
+_USER_MANAGED: Final = principal_writes.build_managed_policies_write("User")
+_USER_GROUPS: Final = principal_writes.build_user_groups_write()
+_USER_INLINE: Final = principal_writes.build_inline_policies_write("User")
 _USER_TAGS: Final = TagWrite("TagUser", "UntagUser", _USER)
 
 
@@ -327,8 +323,8 @@ USER = ParentType(
     ),
 )
 
-_GROUP_MANAGED = build_managed_policies_write("Group")
-_GROUP_INLINE = build_inline_policies_write("Group")
+_GROUP_MANAGED = principal_writes.build_managed_policies_write("Group")
+_GROUP_INLINE = principal_writes.build_inline_policies_write("Group")
 
 GROUP = ParentType(
     name="AWS::IAM::Group",

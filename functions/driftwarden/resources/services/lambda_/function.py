@@ -8,13 +8,13 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, LAYER_CHILDREN
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
-from driftwarden.resources.spec.captures import omit_field
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
     map_items,
     non_empty,
+    omit_field,
     pick,
     pick_with_defaults,
     pluck,

@@ -9,13 +9,13 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.lambda_.dependencies import ALIAS_DEPENDENCIES
-from driftwarden.resources.services.lambda_.traffic_shift import is_released_version, resolve_canary_weight
 from driftwarden.resources.spec.batch import BatchRead
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.converters import pick_with_defaults
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -180,6 +180,47 @@ EVENT_INVOKE_CONFIG = ResourceType(
 )
 
 
+def _is_released_version(value: ControlledValue) -> bool:
+    """Match a published version that is newer than the expected one."""
+    return _is_newer(value.actual, value.expected) and _has_deployment_group(value)
+
+
+def _resolve_canary_weight(value: ControlledValue) -> Any:
+    """Return the expected `RoutingConfig`, allowing for a CodeDeploy traffic shift to one newer version.
+
+    A deployment gives the new version a growing weight, then points the alias at it and removes the weight.
+    """
+    weights = list_or_empty(get_path(value.actual, "AdditionalVersionWeights"))
+    deployed = get_setting(value.record, "FunctionVersion")
+    is_shift = len(weights) <= 1 and all(_is_newer(get_path(w, "FunctionVersion"), deployed) for w in weights)
+    is_controlled = is_shift and value.declared is ABSENT and _has_deployment_group(value)
+    return value.actual if is_controlled else value.expected
+
+
+def _is_newer(version: Any, other: Any) -> bool:
+    return str(version).isdecimal() and str(other).isdecimal() and int(version) > int(other)
+
+
+def _has_deployment_group(value: ControlledValue) -> bool:
+    """Return whether a CodeDeploy deployment group in the stack controls the alias.
+
+    A group does not name its alias, so the alias must depend on one, or there must be one per alias.
+    """
+    applications = [
+        application
+        for application in value.stack.find_by_type("AWS::CodeDeploy::Application")
+        if application.properties.get("ComputePlatform") == "Lambda"
+    ]
+    groups = {
+        group.logical_id
+        for group in value.stack.find_by_type("AWS::CodeDeploy::DeploymentGroup")
+        if str(group.properties.get("DeploymentConfigName")).startswith("CodeDeployDefault.Lambda")
+        or any(refers_to(group.properties.get("ApplicationName"), a, "ApplicationName") for a in applications)
+    }
+    aliases = {alias.logical_id for alias in (value.record, *value.stack.find_by_type("AWS::Lambda::Alias"))}
+    return len(groups) >= len(aliases) or not groups.isdisjoint(value.record.dependencies)
+
+
 def _is_alias(record: ResourceState, resource: str) -> bool:
     """Match a scalable target id of the form `function:{name}:{alias}`."""
     _, _, rest = resource.partition("function:")
@@ -203,7 +244,7 @@ ALIAS = ResourceType(
     name="AWS::Lambda::Alias",
     properties={
         "FunctionVersion": Prop(
-            controlled_by=accept_if(is_released_version), evidence="CodeDeploy AppSpec reference"
+            controlled_by=accept_if(_is_released_version), evidence="CodeDeploy AppSpec reference"
         ),
         "ProvisionedConcurrencyConfig": Prop(
             controlled_by=_resolve_scaled_to_zero, evidence="PutProvisionedConcurrencyConfig reference"
@@ -212,7 +253,7 @@ ALIAS = ResourceType(
             autoscaled_by=_find_scaling_ranges
         ),
         "RoutingConfig": Prop(
-            never_defaulted=True, controlled_by=resolve_canary_weight, evidence=SCHEMA_DESCRIPTION
+            never_defaulted=True, controlled_by=_resolve_canary_weight, evidence=SCHEMA_DESCRIPTION
         ),
     },
     dependencies=ALIAS_DEPENDENCIES,

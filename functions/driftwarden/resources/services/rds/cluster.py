@@ -2,32 +2,21 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
-from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import maintenance, modify
-from driftwarden.resources.services.rds.children import CLUSTER_CHILDREN
-from driftwarden.resources.services.rds.common import (
-    CLUSTER_NOT_FOUND,
-    CLUSTER_ZONES,
-    CLUSTERS_BATCH,
-    MANAGED_PASSWORD,
-    RESTORE_INPUTS,
-    ROLES,
-    build_cluster_calls,
-    build_subnet_group_type,
-    build_tag_writes,
-)
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.resources.services.rds import common, maintenance, modify
 from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
-from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import CustomWrite, Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
@@ -49,7 +38,7 @@ _DATA_API: Final = CustomWrite(
     _set_data_api, ("EnableHttpEndpoint", "DisableHttpEndpoint", "ModifyDBCluster")
 )
 _LOGS: Final = modify.build_log_exports_write("DBCluster")
-_TAGS: Final = build_tag_writes("DBClusterArn")
+_TAGS: Final = common.build_tag_writes("DBClusterArn")
 
 _SERVERLESS_V1: Final = (
     "AutoPause",
@@ -60,9 +49,48 @@ _SERVERLESS_V1: Final = (
     "TimeoutAction",
 )
 
+
+_LIST_MEMBERS = Call(
+    "DescribeDBClusters",
+    {"DBClusterIdentifier": "{id}"},
+    result_path="DBClusters.0.DBClusterMembers",
+    cached_path="main.DBClusterMembers",
+)
+_DESCRIBE_INSTANCE = Call(
+    "DescribeDBInstances", result_path="DBInstances.0", not_configured_codes=("DBInstanceNotFound",)
+)
+_AUTOSCALED_REPLICA: Final = re.compile(r"application-autoscaling-[0-9a-f-]+")
+"""Aurora User Guide, "Amazon Aurora Auto Scaling with Aurora Replicas"."""
+
+
+def _describe_instance(member: Child, read: ChildRead) -> Child:
+    details = read.fetch(_DESCRIBE_INSTANCE, DBInstanceIdentifier=member["DBInstanceIdentifier"])
+    return {name: details[name] for name in ("DBInstanceClass", "PubliclyAccessible") if name in details}
+
+
+_CLUSTER_CHILDREN = (
+    ChildCollection(
+        name="Instances",
+        calls=(_LIST_MEMBERS, _DESCRIBE_INSTANCE),
+        identity=lambda member: member["DBInstanceIdentifier"].lower(),
+        describe=_describe_instance,
+        omit=("IsClusterWriter", "DBClusterParameterGroupStatus"),
+        declared_by=(DeclaredBy("AWS::RDS::DBInstance", keys=lambda record: [record.physical_id.lower()]),),
+        is_implicit=lambda member, _: bool(_AUTOSCALED_REPLICA.fullmatch(member["DBInstanceIdentifier"])),
+        # RDS creates the members of a Multi-AZ DB cluster (CreateDBCluster reference).
+        is_implied=lambda _, read: read.properties.get("Engine") in ("mysql", "postgres"),
+        created_by="CreateDBInstance",
+        level=SeverityLevel.HIGH,
+        effect="An added instance serves the cluster's data",
+        is_public=lambda instance: bool(instance.get("PubliclyAccessible")),
+        removal="a DB instance runs workloads",
+    ),
+)
+
+
 DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
-    deploy_inputs=(*RESTORE_INPUTS, "DeleteAutomatedBackups", "SourceRegion"),
+    deploy_inputs=(*common.RESTORE_INPUTS, "DeleteAutomatedBackups", "SourceRegion"),
     attributes={
         "DBClusterArn": build_arn_template("rds", "cluster:{id}"),
         "DBClusterResourceId": LiveAttribute("DbClusterResourceId"),
@@ -72,10 +100,10 @@ DB_CLUSTER = ParentType(
     console_page="rds/home#database:id={id};is-cluster=true",
     restore="rds:RestoreDBClusterFromSnapshot, if a snapshot exists",
     service="rds",
-    not_found_codes=CLUSTER_NOT_FOUND,
-    calls=build_cluster_calls("main.TagList"),
-    batches=(CLUSTERS_BATCH,),
-    children=CLUSTER_CHILDREN,
+    not_found_codes=common.CLUSTER_NOT_FOUND,
+    calls=common.build_cluster_calls("main.TagList"),
+    batches=(common.CLUSTERS_BATCH,),
+    children=_CLUSTER_CHILDREN,
     derived_from={
         "DBClusterParameterGroupName": ("EngineVersion",),
         "Iops": ("AllocatedStorage", "StorageType"),
@@ -91,11 +119,11 @@ DB_CLUSTER = ParentType(
         "AllocatedStorage": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING
         ),
-        "AssociatedRoles": ROLES,
+        "AssociatedRoles": common.ROLES,
         "AutoMinorVersionUpgrade": Prop(
             write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
         ),
-        "AvailabilityZones": CLUSTER_ZONES,
+        "AvailabilityZones": common.CLUSTER_ZONES,
         "BacktrackWindow": Prop(
             write=_MODIFY_IMMEDIATELY,
             default=0,
@@ -153,7 +181,7 @@ DB_CLUSTER = ParentType(
         ),
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
-        "ManageMasterUserPassword": MANAGED_PASSWORD,
+        "ManageMasterUserPassword": common.MANAGED_PASSWORD,
         "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
         "MonitoringInterval": Prop(write=_MODIFY_IMMEDIATELY, unset=0),
@@ -237,4 +265,4 @@ DB_CLUSTER_PARAMETER_GROUP = ResourceType(
 )
 
 
-DB_SUBNET_GROUP = build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds")
+DB_SUBNET_GROUP = common.build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds")

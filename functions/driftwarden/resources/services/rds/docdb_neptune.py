@@ -6,18 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import maintenance, modify
-from driftwarden.resources.services.rds.common import (
-    CLUSTER_NOT_FOUND,
-    CLUSTER_ZONES,
-    CLUSTERS_BATCH,
-    INSTANCE_NOT_FOUND,
-    INSTANCES_BATCH,
-    RESTORE_INPUTS,
-    build_cluster_calls,
-    build_instance_calls,
-    build_tag_writes,
-)
+from driftwarden.resources.services.rds import common, maintenance, modify
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
@@ -48,7 +37,7 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
 """Shared instance properties. Most other settings belong to the cluster."""
 
 _CLUSTER: Final[Mapping[str, Prop]] = {
-    "AvailabilityZones": CLUSTER_ZONES,
+    "AvailabilityZones": common.CLUSTER_ZONES,
     "BackupRetentionPeriod": Prop(write=MODIFY_CLUSTER, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
     "CopyTagsToSnapshot": Prop(write=MODIFY_CLUSTER, unset=False),
     "DBClusterIdentifier": Prop(),
@@ -97,15 +86,15 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
         service: boto3 service name.
         properties: Additions to and overrides of the shared properties.
     """
-    tags = build_tag_writes("DBInstanceArn")
+    tags = common.build_tag_writes("DBInstanceArn")
     return ResourceType(
         name=name,
         service=service,
-        not_found_codes=INSTANCE_NOT_FOUND,
+        not_found_codes=common.INSTANCE_NOT_FOUND,
         deploy_inputs=("AllowMajorVersionUpgrade", "CertificateRotationRestart", "DBSnapshotIdentifier"),
-        calls=build_instance_calls(),
+        calls=common.build_instance_calls(),
         batches=(
-            INSTANCES_BATCH,
+            common.INSTANCES_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
         ),
         properties={
@@ -125,17 +114,17 @@ def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) 
         service: boto3 service name.
         properties: Additions to and overrides of the shared properties.
     """
-    tags = build_tag_writes("DBClusterArn")
+    tags = common.build_tag_writes("DBClusterArn")
     return ResourceType(
         name=name,
         restore="rds:RestoreDBClusterFromSnapshot, if a snapshot exists",
         service=service,
-        not_found_codes=CLUSTER_NOT_FOUND,
-        deploy_inputs=(*RESTORE_INPUTS, "RotateMasterUserPassword"),
-        calls=build_cluster_calls(),
+        not_found_codes=common.CLUSTER_NOT_FOUND,
+        deploy_inputs=(*common.RESTORE_INPUTS, "RotateMasterUserPassword"),
+        calls=common.build_cluster_calls(),
         uncaptured=("AssociatedRoles", "EnableCloudwatchLogsExports"),
         batches=(
-            CLUSTERS_BATCH,
+            common.CLUSTERS_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "cluster:{id}"), "TagList"),
         ),
         properties={**_CLUSTER, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},

@@ -7,15 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
-from driftwarden.resources.services.rds import maintenance, modify
-from driftwarden.resources.services.rds.common import (
-    INSTANCE_NOT_FOUND,
-    INSTANCES_BATCH,
-    MANAGED_PASSWORD,
-    ROLES,
-    build_instance_calls,
-    build_tag_writes,
-)
+from driftwarden.resources.services.rds import common, maintenance, modify
 from driftwarden.resources.services.rds.dependencies import INSTANCE_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -64,7 +56,7 @@ def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
 _MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
 _MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance", _check_not_cluster_managed)
 _LOGS: Final = modify.build_log_exports_write("DBInstance")
-_TAGS: Final = build_tag_writes("DBInstanceArn")
+_TAGS: Final = common.build_tag_writes("DBInstanceArn")
 
 _VOLUME: Final = pick(
     "AllocatedStorage", "MaxAllocatedStorage", "StorageThroughput", "StorageType", "VolumeName", Iops="IOPS"
@@ -93,7 +85,7 @@ _PROPERTIES: Final = {
         autoscaled_by=_get_storage_autoscaling_range,
         evidence="CreateDBInstance reference: MaxAllocatedStorage",
     ),
-    "AssociatedRoles": ROLES,
+    "AssociatedRoles": common.ROLES,
     "AutoMinorVersionUpgrade": Prop(
         write=_MODIFY,
         refuse=modify.UNSET_REFUSAL,
@@ -175,7 +167,7 @@ _PROPERTIES: Final = {
     ),
     "KmsKeyId": Prop(),
     "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
-    "ManageMasterUserPassword": MANAGED_PASSWORD,
+    "ManageMasterUserPassword": common.MANAGED_PASSWORD,
     "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
     "MasterUsername": Prop(),
     "MaxAllocatedStorage": Prop(
@@ -268,9 +260,9 @@ DB_INSTANCE = ResourceType(
     console_page="rds/home#database:id={id};is-cluster=false",
     restore="rds:RestoreDBInstanceFromDBSnapshot, if a snapshot exists",
     service="rds",
-    not_found_codes=INSTANCE_NOT_FOUND,
-    calls=build_instance_calls("main.TagList"),
-    batches=(INSTANCES_BATCH,),
+    not_found_codes=common.INSTANCE_NOT_FOUND,
+    calls=common.build_instance_calls("main.TagList"),
+    batches=(common.INSTANCES_BATCH,),
     derived_from={
         "Iops": ("AllocatedStorage", "StorageType"),
         "StorageThroughput": ("AllocatedStorage", "StorageType"),

@@ -7,15 +7,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.s3 import bucket_writes as writes
-from driftwarden.resources.services.s3 import metadata, rules
+from driftwarden.resources.services.s3 import metadata, notifications, rules
 from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
-from driftwarden.resources.services.s3.notifications import (
-    build_custom_notification_finder,
-    convert_notifications,
-    find_custom_event_bridge_flag,
-    resolve_custom_notifications,
-)
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -36,7 +30,7 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, as_is
+from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, becomes
 
@@ -213,7 +207,7 @@ BUCKET = ParentType(
             evidence="PutBucketMetricsConfiguration reference",
         ),
         "NotificationConfiguration": Prop(
-            convert_notifications,
+            notifications.convert_notifications,
             response_path="notifications",
             write=writes.NOTIFICATIONS,
             warn=RevertWarning(
@@ -221,15 +215,15 @@ BUCKET = ParentType(
                 writes.removes_notifications,
                 safeguard=CARRIES_TRAFFIC,
             ),
-            controlled_by=resolve_custom_notifications,
+            controlled_by=notifications.resolve_custom_notifications,
             evidence="the CDK's notifications handler",
         ),
         "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(
-            owned_by=find_custom_event_bridge_flag
+            owned_by=notifications.find_custom_event_bridge_flag
         ),
         **{
             f"NotificationConfiguration.{kind}Configurations": Prop(
-                owned_by=build_custom_notification_finder(f"{kind}Configurations"),
+                owned_by=notifications.build_custom_notification_finder(f"{kind}Configurations"),
                 detachable=True,
                 kind=ComparisonKind.SET,
                 evidence="FilterRule reference: filters cannot overlap",
@@ -325,4 +319,9 @@ BUCKET = ParentType(
         ),
         evidence="registry schema: AWS returns their successors; PutBucketAcl replaces all grants",
     ),
+)
+
+
+MULTI_REGION_ACCESS_POINT = ResourceType(
+    name="AWS::S3::MultiRegionAccessPoint", properties={"Regions": TERRAFORM_SET}
 )

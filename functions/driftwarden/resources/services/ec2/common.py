@@ -1,0 +1,51 @@
+"""Tag writes, batch reads and association lookups shared by the EC2 types."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.types import TagWrite
+
+_MAX_FILTER_VALUES: Final = 200
+"""Maximum values per filter (EC2 API reference, "Filtering")."""
+
+
+TAGS: Final = TagWrite(
+    "CreateTags",
+    "DeleteTags",
+    {"Resources": ["{id}"]},
+    keys_path="Tags",
+    serialize_keys=lambda keys: [{"Key": key} for key in keys],
+)
+"""DeleteTags removes a key regardless of its value if no value is sent (EC2 API Reference)."""
+
+
+def build_id_batch(
+    operation: str, items_path: str, item_name: str, filter_name: str, name: Any = "{id}"
+) -> BatchRead:
+    """Declare a batch that filters by id. With an id list, one deleted resource would fail the request."""
+    params = {"Filters": [{"Name": filter_name, "Values": RESOURCE_NAMES}]}
+    return BatchRead(operation, params, items_path, item_name, name=name, max_names=_MAX_FILTER_VALUES)
+
+
+def build_association_finder(
+    operation: str, parents_field: str, id_field: str
+) -> Callable[[Any, ResourceRead], Any]:
+    """Build a `result_path` function that finds the association whose `id_field` is the physical id.
+
+    EC2 returns associations nested in route tables and network ACLs.
+    """
+
+    def read(response: Any, context: ResourceRead) -> Any:
+        parents = response.get(parents_field)
+        if parents is None:
+            raise EmptyResponseError(f"ec2:{operation}", parents_field)
+        associations = (a for parent in parents for a in parent.get("Associations") or ())
+        return next((a for a in associations if a.get(id_field) == context.id), ABSENT)
+
+    return read
