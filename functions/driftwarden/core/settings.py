@@ -17,21 +17,18 @@ REMOVED_SETTINGS: Final = {
     "batch_reads": "delete it. Batch reads are always allowed; resource_types narrows a scanner's role",
     "batch_window_seconds": "delete it. Change events are batched for 60 seconds",
     "flexible_window_minutes": "delete it. Scans are spread over the interval that schedule sets",
+    "fold_seconds": "delete it. Change events are batched for 60 seconds",
     "max_concurrency_per_region": "use max_concurrency. Each region is scanned one stack at a time",
     "reserved_concurrency": "delete it. Scanners reserve no concurrency; max_concurrency limits a fleet",
     "scanner_stacks": "delete it. Scanners are distributed over ten CloudFormation stacks, or more if needed",
     "scans_at_once": "use max_concurrency",
     "secret_keys": "use secret_kms_key_arns",
+    "spread_minutes": "delete it. Scans are spread over the interval that schedule sets",
     "state_key": "use state_kms_key_arn",
     "tolerated_failure_percentage": "delete it. A run stops when more than 25 percent of its scans fail",
+    "tolerated_failures": "delete it. A run stops when more than 25 percent of its scans fail",
 }
 """What to do instead, by the name of the setting."""
-_OLDER_NAMES: Final = {
-    "fold_seconds": "batch_window_seconds",
-    "spread_minutes": "flexible_window_minutes",
-    "tolerated_failures": "tolerated_failure_percentage",
-}
-REMOVED_SETTINGS.update({old: REMOVED_SETTINGS[new] for old, new in _OLDER_NAMES.items()})
 
 
 @dataclass(frozen=True, slots=True)

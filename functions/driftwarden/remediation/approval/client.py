@@ -112,7 +112,7 @@ class ApprovalClient:
         if missing:
             raise ConfigurationError(
                 f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). Set "
-                "revert = true for a stack in infra/watched-stacks.toml, and run `make deploy`."
+                "revert = true and run `make deploy`, or deploy the template with AllowReverts=yes."
             )
         return cls(
             clients=clients,
