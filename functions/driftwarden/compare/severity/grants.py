@@ -210,8 +210,8 @@ def _classify_identity_policy(
 ) -> Iterator[Severity]:
     if any(_is_admin(statement) for statement in added):
         yield _ADMIN
-    if added and (level := classify_new_escalation(recorded, live)):
-        yield _ESCALATION if level is _ESCALATION.level else _SCOPED_ESCALATION
+    if added and (escalation := classify_new_escalation(recorded, live)):
+        yield _ESCALATION if escalation is _ESCALATION.level else _SCOPED_ESCALATION
     for statement in added:
         level, is_wide = find_access_level(statement), applies_to_all_resources(statement)
         if level is AccessLevel.METADATA:

@@ -214,9 +214,11 @@ RULES: Final = (
     BuiltinRule(
         id="B-TARGET",
         types="ApiGateway::Method ApiGatewayV2::Integration ApiGatewayV2::Route Events::ApiDestination "
-        "KinesisFirehose::* Lambda::EventInvokeConfig Logs::SubscriptionFilter",
+        "KinesisFirehose::* Lambda::EventInvokeConfig Logs::SubscriptionFilter "
+        "Lambda::Function SNS::Subscription SQS::Queue",
         paths="Integration.Uri IntegrationUri InvocationEndpoint **.BucketARN "
-        "**.EndpointConfiguration.Url DestinationConfig.*.Destination DestinationArn",
+        "**.EndpointConfiguration.Url DestinationConfig.*.Destination DestinationArn "
+        "RedrivePolicy.deadLetterTargetArn DeadLetterConfig.TargetArn",
         when=triggers.undirected(triggers.is_replaced, "any destination may be the wrong one"),
         level=SeverityLevel.HIGH,
         reason="requests or data go to another destination",
@@ -228,14 +230,6 @@ RULES: Final = (
         when=triggers.undirected(triggers.gains_value, "any destination may be the wrong one"),
         level=SeverityLevel.HIGH,
         reason="requests or data go to another destination",
-    ),
-    BuiltinRule(
-        id="B-TARGET",
-        types="SQS::Queue SNS::Subscription Lambda::Function",
-        paths="RedrivePolicy.deadLetterTargetArn DeadLetterConfig.TargetArn",
-        when=triggers.undirected(triggers.is_replaced, "any destination may be the wrong one"),
-        level=SeverityLevel.HIGH,
-        reason="failed messages go to another destination",
     ),
     BuiltinRule(
         id="B-FILTER",

@@ -145,15 +145,7 @@ RULES: Final = (
     BuiltinRule(
         id="D-TTL",
         types="DynamoDB::*",
-        paths="TimeToLiveSpecification.Enabled",
-        when=triggers.turns_on,
-        level=SeverityLevel.HIGH,
-        reason="TTL changed: items may be deleted",
-    ),
-    BuiltinRule(
-        id="D-TTL",
-        types="DynamoDB::*",
-        paths="TimeToLiveSpecification.AttributeName",
+        paths="TimeToLiveSpecification",
         when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",

@@ -1,4 +1,4 @@
-"""The settings of user pools and app clients that depend on each other."""
+"""The settings of user pools and app clients that depend on each other, and their initial values."""
 
 from __future__ import annotations
 
@@ -11,6 +11,10 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
+INITIAL_PASSWORD_POLICY: Final = {"MinimumLength": 8, "TemporaryPasswordValidityDays": 7} | dict.fromkeys(
+    ("RequireLowercase", "RequireNumbers", "RequireSymbols", "RequireUppercase"), True
+)
+"""Applies only if the whole policy is omitted: a declared policy requires nothing that it does not name."""
 _VERIFIED_BEFORE_UPDATE: Final = "UserAttributeUpdateSettings.AttributesRequireVerificationBeforeUpdate"
 
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
-from driftwarden.resources.services.cognito.dependencies import POOL_DEPENDENCIES
+from driftwarden.resources.services.cognito.dependencies import INITIAL_PASSWORD_POLICY, POOL_DEPENDENCIES
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
@@ -28,9 +28,6 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
-_PASSWORD_POLICY = {"MinimumLength": 8, "TemporaryPasswordValidityDays": 7} | dict.fromkeys(
-    ("RequireLowercase", "RequireNumbers", "RequireSymbols", "RequireUppercase"), True
-)
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
 
 
@@ -355,7 +352,7 @@ USER_POOL = ParentType(
             evidence="Terraform's aws_cognito_user_pool: mfa_configuration",
         ),
         "Policies": Prop(empty={}, write=_POOL, warn="password and sign-in requirements change"),
-        "Policies.PasswordPolicy": Prop(initial_value=_PASSWORD_POLICY, evidence=RECORDED),
+        "Policies.PasswordPolicy": Prop(initial_value=INITIAL_PASSWORD_POLICY, evidence=RECORDED),
         "Schema": Prop(
             non_empty(),
             response_path="SchemaAttributes",
