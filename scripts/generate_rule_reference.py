@@ -65,7 +65,7 @@ _CODED_RULES: Final = {
     "A-TRUST-OIDC": (_TRUST, "The trust policy admits more federated identities"),
     "A-USERPOL": ("`IAM::User`", "A policy or grant is added to the user"),
     "A-WIDE": (_IDENTITY, "Another action, resource or managed policy is allowed"),
-    "ADD-CHILD": (_ANY, "A [child](additions.md) is added. Its kind sets the severity and reason"),
+    "ADD-CHILD": (_ANY, "A [child](comparison.md#additions) is added. Its kind sets the severity and reason"),
     "ADD-DELETED": (_ANY, "An accepted child is deleted"),
     "ADD-PUBLIC": (_ANY, "An added child is public"),
     "C-TAGABAC": (_ANY, "A tag changes that a policy or backup selection of the stack depends on"),

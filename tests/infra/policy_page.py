@@ -1,4 +1,4 @@
-"""Generate `docs/iam.md` from the example configuration. Run this module to update it."""
+"""Generate the last section of `docs/permissions.md`. Run this module to update it."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from tests.infra.conftest import EXAMPLE, ROOT, SynthesizedApp, synthesize
 
-PAGE: Final = ROOT.parent / "docs" / "iam.md"
+PAGE: Final = ROOT.parent / "docs" / "permissions.md"
 ROLES: Final = {
     "GatePlannerRole": "Planner: reads resources and creates plans",
     "GateRequesterRole": "Requester: publishes approval requests, reminders and outcomes",
@@ -19,8 +19,8 @@ ROLES: Final = {
     "ChangesWatcherRole": "Change watcher: reads events and invokes scanners",
     "GateWriterRole": "Revert role: updates one resource per session",
 }
-_HEADER: Final = """# IAM permissions of the approval gate and the change watcher
-
+_HEADING: Final = "## Statements of each role\n"
+_HEADER: Final = f"""{_HEADING}
 Generated from the example configuration by `python -m tests.infra.policy_page`; a test checks that it is
 current. Sizes are characters without whitespace, in inline and managed policies together. Each
 `Resource: *` statement is justified by a cdk-nag suppression on its role.
@@ -29,14 +29,16 @@ _MAX_ACTIONS: Final = 12
 
 
 def render_page(example: SynthesizedApp) -> str:
-    """Render the Markdown page."""
-    return "\n".join([_HEADER, *(_format_role(example, prefix, title) for prefix, title in ROLES.items())])
+    """Return the page with its written sections unchanged and its last section generated."""
+    written = PAGE.read_text(encoding="utf-8").partition(_HEADING)[0]
+    roles = [_format_role(example, prefix, title) for prefix, title in ROLES.items()]
+    return "\n".join([written + _HEADER, *roles])
 
 
 def _format_role(example: SynthesizedApp, prefix: str, title: str) -> str:
     statements = [*example.get_allow_statements(prefix), *example.get_deny_statements(prefix)]
     size = len(json.dumps(statements, separators=(",", ":")))
-    lines = [f"## {title}", "", f"`{prefix}`, {size:,} characters.", ""]
+    lines = [f"### {title}", "", f"`{prefix}`, {size:,} characters.", ""]
     return "\n".join([*lines, *(f"- {_format_statement(statement)}" for statement in statements), ""])
 
 

@@ -18,7 +18,7 @@ from infra.approval.definitions import (
 from tests.infra import policy_page
 from tests.infra.conftest import ROOT, SynthesizedApp
 
-GATE: Final = (ROOT.parent / "docs/approval-design.md").read_text(encoding="utf-8")
+GATE: Final = (ROOT.parent / "docs/security.md").read_text(encoding="utf-8")
 DIAGRAM: Final = GATE.partition("stateDiagram-v2")[2].partition("```")[0]
 ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", GATE, re.MULTILINE)
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
@@ -93,10 +93,19 @@ PAGES: Final = [
 ] + sorted((ROOT.parent / "docs").rglob("*.md"))
 
 
+def list_anchors(path: Path) -> set[str]:
+    """Return the anchors that GitHub derives from a page's headings, and the empty one."""
+    text = path.read_text(encoding="utf-8") if path.suffix == ".md" else ""
+    headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
+    return {"", *(re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings)}
+
+
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT.parent)))
 def test_links_resolve(page: Path) -> None:
-    links = re.findall(r"\]\((?!https?:)([^)#]+)", page.read_text(encoding="utf-8"))
-    assert [link for link in links if not (page.parent / link).exists()] == []
+    links = re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", page.read_text(encoding="utf-8"))
+    targets = [(page.parent / path if path else page, anchor) for path, anchor in links]
+    assert [path for path, _ in targets if not path.exists()] == []
+    assert [(path.name, anchor) for path, anchor in targets if anchor not in list_anchors(path)] == []
 
 
 def test_changelog_matches_version() -> None:
