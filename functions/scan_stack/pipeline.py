@@ -170,7 +170,7 @@ def _build_destroyed_scan(
 def _load_rules(store: StackSource) -> tuple[tuple[FileRule, ...], str]:
     """Return the ignore file's rules and any error. An invalid file must not stop every stack's scans."""
     try:
-        return store.load_ignore_rules(), ""
+        return store.control.load_ignore_rules(), ""
     except ConfigurationError as error:
         return (), f"The ignore file is invalid, so no rule applies until it is fixed: {error}"
 

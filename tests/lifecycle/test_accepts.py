@@ -96,7 +96,7 @@ def test_a_deploy_between_scan_and_write_stops_the_accept(sandbox: Sandbox, queu
     with pytest.raises(StateConflict):
         accept(sandbox.store, plan, sandbox.redactor)
     assert sandbox.document == document
-    with sandbox.store.lock(REF, LockOperation.ACCEPT) as lock:
+    with sandbox.store.control.lock(REF, LockOperation.ACCEPT) as lock:
         lock.check(REF)
 
 

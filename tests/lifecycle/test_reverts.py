@@ -214,7 +214,7 @@ def test_callback_receives_each_result(sandbox: Sandbox) -> None:
 def test_a_held_lock_stops_everything_before_the_first_request(sandbox: Sandbox) -> None:
     (url,) = create_drifted_queues(sandbox, 1)
     plan = sandbox.plan()
-    with sandbox.store.lock(REF, LockOperation.ACCEPT) as lock:
+    with sandbox.store.control.lock(REF, LockOperation.ACCEPT) as lock:
         with pytest.raises(LockHeld, match=lock.owner.split("@")[0]):
             sandbox.revert(plan)
         with pytest.raises(LockHeld):
@@ -246,7 +246,7 @@ def test_running_revert_locks_out_other_operations(
     assert started.wait(20)
     with pytest.raises(LockHeld, match="drift-revert"):
         sandbox.create_reverter().revert(plan)
-    deploy = sandbox.store.lock(REF, LockOperation.ACCEPT)
+    deploy = sandbox.store.control.lock(REF, LockOperation.ACCEPT)
     with pytest.raises(LockHeld):
         deploy.acquire()
     go.set()

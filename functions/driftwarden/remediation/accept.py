@@ -148,7 +148,7 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> StateOri
         StateConflict: The state or the live values changed since the scan.
         StateError: The state cannot be read or written.
     """
-    with store.lock(plan.ref, LockOperation.ACCEPT) as lock:
+    with store.control.lock(plan.ref, LockOperation.ACCEPT) as lock:
         state = store.load(plan.ref)
         if state.unreadable:
             raise StateUnreadable(format_unreadable_state(state))
@@ -164,14 +164,14 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> StateOri
             )
         if state.acceptances_error:
             # Fail before the state changes if the acceptances object may not be replaced.
-            store.add_acceptances(state, {}, lock=lock)
+            store.control.add_acceptances(state, {}, lock=lock)
         store.check_writable(state.ref, state.origin.etag)
         if not plan.expires:  # A value in the state would outlast its acceptance.
             state = store.update_baselines(
                 state, partial(_apply_edits, records=state.records, plan=plan), lock, redactor
             )
         # If this write fails, the values remain findings and can be accepted again.
-        store.add_acceptances(state, _build_acceptances(plan), lock=lock)
+        store.control.add_acceptances(state, _build_acceptances(plan), lock=lock)
         return state.origin
 
 

@@ -87,7 +87,7 @@ class Reverter:
         """
         jobs = build_jobs(plan, only, removals)
         has_bucket = self.store.control.has_bucket
-        with self.store.lock(plan.ref, LockOperation.REVERT) if has_bucket else nullcontext() as lock:
+        with self.store.control.lock(plan.ref, LockOperation.REVERT) if has_bucket else nullcontext() as lock:
             state = self.store.load(plan.ref)
             self.store.check_writable(state.ref, state.origin.etag)
             if state.unreadable:

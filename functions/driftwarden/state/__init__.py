@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from driftwarden.state.lock import LockOperation, StackLock
-from driftwarden.state.schema import parse_state
 from driftwarden.state.store import StateDocument, StateStore
 
-__all__ = ["LockOperation", "StackLock", "StateDocument", "StateStore", "parse_state"]
+__all__ = ["LockOperation", "StackLock", "StateDocument", "StateStore"]

@@ -183,7 +183,7 @@ def save_acceptances(
                 ) from None
             digest = hashlib.sha256(stored.body).hexdigest()[:12]
             with suppress(StateConflict):  # An earlier attempt made the copy.
-                bucket.create(f"{key}.{error.condition}-{digest}", stored.body)
+                bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)
     previous, resources = previous.restrict_to(state), {}
     for name, record in state.records.items():
         if entries := _merge_entries(
@@ -191,10 +191,7 @@ def save_acceptances(
         ):
             resources[name] = entries
     body = previous.model_copy(update={"resources": resources}).to_json_bytes()
-    if stored:
-        bucket.replace(key, body, etag=stored.etag)
-    else:
-        bucket.create(key, body)
+    bucket.put(key, body, etag=stored.etag if stored else None)
 
 
 def _parse_document(body: bytes, state: StackState) -> AcceptanceDocument:

@@ -91,34 +91,14 @@ class StateBucket:
 
     def list_etags(self, prefix: str) -> dict[str, str]:
         """Return the ETag of every object under `prefix`, by key."""
-        return {entry["Key"]: entry["ETag"] for entry in self._list_entries(prefix)}
-
-    def _list_entries(self, prefix: str) -> Iterator[dict[str, Any]]:
         with self._translate_errors("ListObjectsV2", prefix):
-            pages = self._retrying_client.get_paginator("list_objects_v2").paginate(
-                **self._bucket_params, Prefix=prefix
-            )
-            for page in pages:
-                yield from page.get("Contents", ())
+            paginator = self._retrying_client.get_paginator("list_objects_v2")
+            pages = paginator.paginate(**self._bucket_params, Prefix=prefix)
+            return {entry["Key"]: entry["ETag"] for page in pages for entry in page.get("Contents", ())}
 
-    def create(self, key: str, body: bytes) -> ObjectVersion:
-        """Write an object that must not exist yet. Raises StateConflict when it does."""
-        return self._put(key, body, IfNoneMatch="*")
-
-    def replace(self, key: str, body: bytes, *, etag: str) -> ObjectVersion:
-        """Overwrite an object. Raises StateConflict if it was deleted or its ETag is not `etag`."""
-        return self._put(key, body, IfMatch=etag)
-
-    def delete(self, key: str, *, etag: str) -> None:
-        """Delete an object if it exists. Raises StateConflict if its ETag is not `etag`."""
-        with self._translate_errors("DeleteObject", key):
-            try:
-                self._single_attempt_client.delete_object(**self._bucket_params, Key=key, IfMatch=etag)
-            except ClientError as error:
-                if get_error_code(error) not in NO_SUCH_KEY_CODES:
-                    raise
-
-    def _put(self, key: str, body: bytes, **condition: Any) -> ObjectVersion:
+    def put(self, key: str, body: bytes, *, etag: str | None) -> ObjectVersion:
+        """Write an object that has this ETag or, if `etag` is None, does not exist. Raises StateConflict."""
+        condition: dict[str, Any] = {"IfNoneMatch": "*"} if etag is None else {"IfMatch": etag}
         with self._translate_errors("PutObject", key):
             try:
                 response = self._single_attempt_client.put_object(
@@ -130,6 +110,15 @@ class StateBucket:
                     raise StateConflict(f"{format_s3_uri(self.name, key)} was deleted.") from error
                 raise
         return ObjectVersion(etag=response["ETag"], version_id=response.get("VersionId"))
+
+    def delete(self, key: str, *, etag: str) -> None:
+        """Delete an object if it exists. Raises StateConflict if its ETag is not `etag`."""
+        with self._translate_errors("DeleteObject", key):
+            try:
+                self._single_attempt_client.delete_object(**self._bucket_params, Key=key, IfMatch=etag)
+            except ClientError as error:
+                if get_error_code(error) not in NO_SUCH_KEY_CODES:
+                    raise
 
     @contextmanager
     def _translate_errors(self, operation: str, key: str) -> Iterator[None]:
@@ -167,8 +156,9 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
     """
     account = clients.account_id
     current, legacy = f"cdkd-state-{account}", f"cdkd-state-{account}-{clients.region}"
+    deprecation = f"The state bucket {legacy} has a deprecated name; move the state to {current}."
     for name in (explicit,) if explicit else (current, legacy):
-        warnings = () if name != legacy or explicit else (_format_deprecation(legacy, current),)
+        warnings = () if name != legacy or explicit else (deprecation,)
         bucket = _probe(clients, name, warnings)
         if bucket is not None:
             return bucket
@@ -183,10 +173,6 @@ def find_control_bucket(clients: Clients, name: str) -> StateBucket:
     raise StateBucketNotFound(f"The control bucket {format_untrusted(name)} does not exist. Check its name.")
 
 
-def _format_deprecation(legacy: str, current: str) -> str:
-    return f"The state bucket {legacy} has a deprecated name; move the state to {current}."
-
-
 def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucket | None:
     """Find the bucket's region, which HeadBucket returns even when access is denied.
 
@@ -194,6 +180,9 @@ def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucke
     the owner again.
     """
     confirmed = True
+    call = StateBucketCall(
+        operation="HeadBucket", bucket=name, region=clients.region, owner=clients.account_id
+    )
     try:
         response = clients.retrying_client("s3").head_bucket(
             Bucket=name, ExpectedBucketOwner=clients.account_id
@@ -206,15 +195,9 @@ def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucke
         headers = metadata.get("HTTPHeaders", {})
         status = metadata.get("HTTPStatusCode")
         if status != _FORBIDDEN and not (status in _WRONG_REGION_STATUSES and _REGION_HEADER in headers):
-            raise translate_s3_error(error, _build_probe_call(clients, name)) from error
+            raise translate_s3_error(error, call) from error
         confirmed = False
     except BotoCoreError as error:
-        raise translate_s3_error(error, _build_probe_call(clients, name)) from error
+        raise translate_s3_error(error, call) from error
     region = headers.get(_REGION_HEADER) or clients.region
     return StateBucket(clients, name=name, region=region, owner_confirmed=confirmed, warnings=warnings)
-
-
-def _build_probe_call(clients: Clients, name: str) -> StateBucketCall:
-    return StateBucketCall(
-        operation="HeadBucket", bucket=name, region=clients.region, owner=clients.account_id
-    )

@@ -23,6 +23,7 @@ from driftwarden.aws.error_codes import (
     THROTTLING_CODES,
     WRITE_CONFLICT_CODES,
     get_error_code,
+    get_error_message,
 )
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
@@ -175,4 +176,4 @@ def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> St
 
 
 def _get_message(error: ClientError) -> str:
-    return format_untrusted(str(error.response.get("Error", {}).get("Message", "")).rstrip("."), 500)
+    return format_untrusted(get_error_message(error).rstrip("."), 500)

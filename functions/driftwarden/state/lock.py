@@ -15,7 +15,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
-from types import TracebackType
 from typing import Any, Final, Self
 
 import orjson
@@ -24,8 +23,9 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
-from driftwarden.state.bucket import ObjectVersion, StateBucket
+from driftwarden.state.bucket import StateBucket
 
 TIME_TO_LIVE: Final = 30 * 60.0
 """Seconds after its last renewal at which a lock may be taken over."""
@@ -128,9 +128,7 @@ class StackLock:
             raise
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.release()
 
     def acquire(self) -> None:
@@ -154,14 +152,14 @@ class StackLock:
             if self._etag is None:
                 raise self._build_lost_error()
             try:
-                self._replace(self._etag)
+                self._put(self._etag)
             except StateConflict as error:
                 # If a renewal's response was lost, the lock is still ours but has an unknown ETag.
                 existing = self._read()
                 if not existing or not self._is_ours(existing):
                     self._etag = None
                     raise self._build_lost_error() from error
-                self._replace(existing.etag)
+                self._put(existing.etag)
 
     def check(self, ref: StackRef) -> None:
         """Check that this lock protects `ref`, without calling S3.
@@ -203,15 +201,12 @@ class StackLock:
 
     def _create(self) -> bool:
         try:
-            self._put(lambda body: self._bucket.create(self._key, body))
+            self._put(None)
         except StateConflict:
             return False
         return True
 
-    def _replace(self, etag: str) -> None:
-        self._put(lambda body: self._bucket.replace(self._key, body, etag=etag))
-
-    def _put(self, write: Callable[[bytes], ObjectVersion]) -> None:
+    def _put(self, etag: str | None) -> None:
         now = self._clock()
         expires_at = now + TIME_TO_LIVE
         body = {
@@ -221,7 +216,9 @@ class StackLock:
             "operation": self._operation,
         }
         self._may_exist = True
-        self._etag = write(orjson.dumps(body, option=orjson.OPT_INDENT_2)).etag
+        self._etag = self._bucket.put(
+            self._key, orjson.dumps(body, option=orjson.OPT_INDENT_2), etag=etag
+        ).etag
         self._expires_at = expires_at
 
     def _delete(self) -> None:
@@ -284,6 +281,6 @@ def _get_username() -> str:
 def _format_time(milliseconds: float) -> str:
     """Format as ISO 8601 in UTC, or as a plain number if out of range."""
     try:
-        return datetime.fromtimestamp(milliseconds / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        return format_timestamp(datetime.fromtimestamp(milliseconds / 1000, UTC))
     except (OverflowError, ValueError, OSError):
         return f"{milliseconds:.0f} ms"

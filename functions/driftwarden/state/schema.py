@@ -136,23 +136,6 @@ class StackBody(StateModel):
         return StackRef(self.parent_stack, self.parent_region or region) if self.parent_stack else None
 
 
-def parse_state(body: bytes, ref: StackRef, origin: StateOrigin) -> StackState:
-    """Parse a `state.json` file.
-
-    Args:
-        body: The file content.
-        ref: The stack that the file belongs to.
-        origin: S3 location and version of the file.
-
-    Returns:
-        The state. Malformed resources are listed in `unreadable`; `foreign_regions` excludes ancestors.
-
-    Raises:
-        StateUnreadable: The file is not a JSON object or has an unsupported version.
-    """
-    return read_document(decode_document(body, ref, origin), ref, origin)
-
-
 def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str, Any]:
     """Decode a state file. Raises StateUnreadable for invalid JSON or an unsupported version."""
     subject = f"The state of stack {format_stack_name(ref)} in {format_s3_uri(origin.bucket, origin.key)}"
@@ -183,7 +166,7 @@ def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigi
     records, unreadable = _parse_resources(body.resources)
     return StackState(
         ref=ref,
-        version=get_version(document),
+        version=document.get("version", 1),
         records=records,
         origin=origin,
         unreadable=unreadable,
@@ -191,11 +174,6 @@ def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigi
         foreign_regions=body.get_source_regions() - {ref.region},
         warnings=_check_region(body, ref),
     )
-
-
-def get_version(document: Mapping[str, Any]) -> int:
-    """Return a state document's schema version, which defaults to 1."""
-    return int(document.get("version", 1))
 
 
 def choose_write_version(document: Mapping[str, Any], version_read: int) -> int:

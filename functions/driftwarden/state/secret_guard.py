@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.property_paths import get_value, iter_differing_paths
 from driftwarden.secrets import Redactor
 from driftwarden.secrets.state_policy import check_state_write
 
@@ -22,8 +23,8 @@ def find_secret_leaks(
     """Return a `path: reason` message for each change that must not be written. Values are omitted."""
     return [
         f"{redactor.sanitize_text('.'.join(map(str, path)))}: {reason}"
-        for path, old_value, new_value in _iter_differences(before, after, ())
-        if (reason := _check_change(path, old_value, new_value, records, redactor))
+        for path in iter_differing_paths(before, after, ())
+        if (reason := _check_change(path, get_value(before, path), get_value(after, path), records, redactor))
     ]
 
 
@@ -34,14 +35,3 @@ def _check_change(
         record = records.get(str(path[1]), _EMPTY_RECORD)
         return check_state_write(record, path[3:], old_value, new_value, redactor)
     return check_state_write(_EMPTY_RECORD, path, old_value, new_value, redactor)
-
-
-def _iter_differences(before: Any, after: Any, path: Path) -> Iterator[tuple[Path, Any, Any]]:
-    """Yield `(path, old, new)` for each differing leaf. Lists are compared as a whole."""
-    if before == after:
-        return
-    if isinstance(before, Mapping) and isinstance(after, Mapping):
-        for key in {**before, **after}:
-            yield from _iter_differences(before.get(key, ABSENT), after.get(key, ABSENT), (*path, key))
-    else:
-        yield path, before, after

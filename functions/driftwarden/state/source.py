@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol, TypeAlias
 
-from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import Acceptance, OtherStacks, SourceKind, StackRef, StackState
+from driftwarden.core.model import OtherStacks, SourceKind, StackRef, StackState
 from driftwarden.secrets import Redactor
 from driftwarden.state.control import ControlStore
-from driftwarden.state.lock import LockOperation, LockStatus, StackLock
+from driftwarden.state.lock import LockStatus, StackLock
+from driftwarden.state.ownership.lookup import OwnershipLookup
 
 DocumentEdit: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """Returns an edited copy of a cdkd state document."""
@@ -24,6 +24,7 @@ class StackSource(Protocol):
 
     kind: SourceKind
     control: ControlStore
+    _ownership: OwnershipLookup
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -31,6 +32,7 @@ class StackSource(Protocol):
 
     def list_stacks(self) -> tuple[StackRef, ...]:
         """Return every deployed stack, including nested stacks, sorted by name and region."""
+        return tuple(self.list_revisions())
 
     def list_revisions(self) -> dict[StackRef, str]:
         """Return the `StateOrigin.etag` of each stack of `list_stacks`; empty if the listing lacks it."""
@@ -70,9 +72,13 @@ class StackSource(Protocol):
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:
         """Return whether a deployment, an accept or a revert of the stack is in progress."""
+        return self.control.get_lock_status(ref)
 
     def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
         """Return a lazy lookup of what the other stacks declare. `refresh` discards earlier listings."""
+        if refresh:
+            self._ownership = self._ownership.renew()
+        return self._ownership.exclude(ref)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
         """Check that no deployment conflicts with a write. Call it under the lock, before each write.
@@ -91,17 +97,3 @@ class StackSource(Protocol):
             The state after the write. Raises like `StateStore.save`.
         """
         return state
-
-    def load_ignore_rules(self) -> tuple[FileRule, ...]:
-        """See `ControlStore.load_ignore_rules`."""
-        return self.control.load_ignore_rules()
-
-    def lock(self, ref: StackRef, operation: LockOperation) -> StackLock:
-        """See `ControlStore.lock`."""
-        return self.control.lock(ref, operation)
-
-    def add_acceptances(
-        self, state: StackState, added: Mapping[str, Sequence[Acceptance]], *, lock: StackLock
-    ) -> None:
-        """See `ControlStore.add_acceptances`."""
-        self.control.add_acceptances(state, added, lock=lock)

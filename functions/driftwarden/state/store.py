@@ -20,12 +20,12 @@ from driftwarden.core.errors import (
     StateUnreadable,
 )
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
-from driftwarden.core.model import OtherStacks, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import SourceKind, StackRef, StackState, StateOrigin
 from driftwarden.secrets import Redactor
 from driftwarden.state.bucket import FetchedObject, ObjectVersion, StateBucket, find_bucket
 from driftwarden.state.control import ControlStore
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
-from driftwarden.state.lock import LockStatus, StackLock
+from driftwarden.state.lock import StackLock
 from driftwarden.state.nested_stacks import add_ancestor_regions
 from driftwarden.state.ownership.lookup import OwnershipLookup, OwnershipOptions
 from driftwarden.state.schema import choose_write_version, decode_document, get_legacy_region, read_document
@@ -90,15 +90,12 @@ class StateStore(StackSource):
         """Warnings about the bucket, such as a deprecated name."""
         return self.bucket.warnings
 
-    def list_stacks(self) -> tuple[StackRef, ...]:
-        """Return every stack that has state, sorted by name and region.
+    def list_revisions(self) -> dict[StackRef, str]:
+        """Return the ETag of every stack that has state, sorted by name and region.
 
         Legacy state without a region is listed with an empty region, and loading it raises StateUnreadable.
         It is omitted if the stack has been migrated to a regional key.
         """
-        return tuple(self.list_revisions())
-
-    def list_revisions(self) -> dict[StackRef, str]:
         return self._list(self._keys.root)
 
     def list_nested(self, ref: StackRef) -> tuple[StackRef, ...]:
@@ -123,10 +120,6 @@ class StateStore(StackSource):
         return select_stacks(
             self.list_stacks(), names=names, all_stacks=all_stacks, region=stack_region, nested=nested
         )
-
-    def get_lock_status(self, ref: StackRef) -> LockStatus:
-        """Read the stack's lock, which cdkd also holds during a deployment."""
-        return self.control.get_lock_status(ref)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
         """Do nothing, because the lock already excludes cdkd's deployments."""
@@ -157,17 +150,6 @@ class StateStore(StackSource):
         return StateDocument(
             document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])
         )
-
-    def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
-        """Return a lookup of the other stacks' resources, which reads them on first use.
-
-        Args:
-            ref: The stack to exclude.
-            refresh: List the stacks again. By default, all lookups share one listing.
-        """
-        if refresh:
-            self._ownership = self._ownership.renew()
-        return self._ownership.exclude(ref)
 
     def update_baselines(
         self, state: StackState, edit: DocumentEdit, lock: StackLock, redactor: Redactor
@@ -211,7 +193,7 @@ class StateStore(StackSource):
         key = self._keys.build_state_key(ref)
         try:
             if original.state.origin.key == key:
-                written = self.bucket.replace(key, body, etag=original.state.origin.etag)
+                written = self.bucket.put(key, body, etag=original.state.origin.etag)
             else:
                 written = self._migrate(original.state, key, body)
         except StateConflict as error:
@@ -226,7 +208,7 @@ class StateStore(StackSource):
         legacy = self.bucket.get(state.origin.key)
         if legacy is None or legacy.etag != state.origin.etag:
             raise StateConflict("The legacy record changed after it was read.")
-        written = self.bucket.create(key, body)
+        written = self.bucket.put(key, body, etag=None)
         # A leftover legacy file is harmless, because the regional key takes precedence.
         with suppress(StateError):
             self.bucket.delete(legacy.key, etag=legacy.etag)

@@ -53,7 +53,4 @@ def save_unconfirmed(bucket: StateBucket, key: str, added: Sequence[UnconfirmedR
     replaced = {(revert.logical_id, revert.path) for revert in added}
     kept = [revert for revert in document.list_recent() if (revert.logical_id, revert.path) not in replaced]
     body = document.model_copy(update={"reverts": [*kept, *added]}).to_json_bytes()
-    if stored:
-        bucket.replace(key, body, etag=stored.etag)
-    else:
-        bucket.create(key, body)
+    bucket.put(key, body, etag=stored.etag if stored else None)

@@ -31,7 +31,7 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.state.lock import LockBody, read_lock
-from driftwarden.state.schema import parse_state
+from driftwarden.state.schema import decode_document, read_document
 from tests.unit.state.fake_bucket import FakeStateBucket
 
 REF = StackRef("Shop", "eu-west-1")
@@ -107,7 +107,7 @@ def broken_states(draw: st.DrawFn) -> dict[str, Any]:
 
 def check_state_parsing(body: bytes) -> None:
     try:
-        state = parse_state(body, REF, ORIGIN)
+        state = read_document(decode_document(body, REF, ORIGIN), REF, ORIGIN)
     except StateUnreadable as error:
         assert "Shop" in str(error)
         return
@@ -137,7 +137,7 @@ def test_arbitrary_state_bytes_parse_or_fail_clearly(body: bytes) -> None:
 @given(st.binary(max_size=100) | json_values.map(lambda value: json.dumps(value).encode()))
 def test_arbitrary_lock_bytes_count_as_a_lock(body: bytes) -> None:
     bucket: Any = FakeStateBucket()
-    bucket.create("lock", body)
+    bucket.put("lock", body, etag=None)
     found = read_lock(bucket, "lock")
     assert found
     assert found.body is None or isinstance(found.body, LockBody)
@@ -181,7 +181,7 @@ def test_reading_a_state_takes_no_more_than_twenty_times_its_size() -> None:
     body = json.dumps({**STATE, "resources": {f"Q{n}": row for n in range(3000)}}).encode()
     tracemalloc.start()
     try:
-        parse_state(body, REF, ORIGIN)
+        read_document(decode_document(body, REF, ORIGIN), REF, ORIGIN)
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

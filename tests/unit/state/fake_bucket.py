@@ -29,17 +29,15 @@ class FakeStateBucket:
             return None
         return FetchedObject(key=key, body=stored[0], etag=stored[1], version_id=None, last_modified=None)
 
-    def create(self, key: str, body: bytes) -> ObjectVersion:
-        self.before_request("create")
-        if key in self.objects:
-            raise StateConflict(f"{key} is there")
-        return self._write("create", key, body)
-
-    def replace(self, key: str, body: bytes, *, etag: str) -> ObjectVersion:
-        self.before_request("replace")
-        if key not in self.objects or self.objects[key][1] != etag:
-            raise StateConflict(f"{key} is another one")
-        return self._write("replace", key, body)
+    def put(self, key: str, body: bytes, *, etag: str | None) -> ObjectVersion:
+        operation = "create" if etag is None else "replace"
+        self.before_request(operation)
+        if self.objects.get(key, (b"", None))[1] != etag:
+            raise StateConflict(f"{key} has another ETag")
+        written = f'"{next(self._etags)}"'
+        self.objects[key] = body, written
+        self.after_request(operation)
+        return ObjectVersion(etag=written, version_id=None)
 
     def delete(self, key: str, *, etag: str) -> None:
         self.before_request("delete")
@@ -48,12 +46,6 @@ class FakeStateBucket:
             raise StateConflict(f"{key} is another one")
         self.objects.pop(key, None)
         self.after_request("delete")
-
-    def _write(self, operation: str, key: str, body: bytes) -> ObjectVersion:
-        etag = f'"{next(self._etags)}"'
-        self.objects[key] = body, etag
-        self.after_request(operation)
-        return ObjectVersion(etag=etag, version_id=None)
 
 
 def raise_connection_lost(operation: str) -> None:

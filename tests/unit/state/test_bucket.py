@@ -107,7 +107,7 @@ def test_every_call_sets_expected_bucket_owner(
     put("Old/state.json", region="us-east-1")
     for ref in store.list_stacks():
         read = store.load_document(ref)
-        with store.lock(ref, LockOperation.ACCEPT) as lock:
+        with store.control.lock(ref, LockOperation.ACCEPT) as lock:
             lock.renew()
             store.save(read, dict(read.document), lock=lock, redactor=Redactor())
 

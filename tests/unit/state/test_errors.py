@@ -111,11 +111,11 @@ def test_unknown_error_message_is_escaped(store: StateStore, faults: Any) -> Non
 def test_a_failed_condition_is_a_conflict(store: StateStore, faults: Any, status: int, code: str) -> None:
     faults.return_error("PutObject", status, code)
     with pytest.raises(StateConflict):
-        store.bucket.create("cdkd/x", b"{}")
+        store.bucket.put("cdkd/x", b"{}", etag=None)
 
 
 def test_network_error_on_write_reports_unknown_result(store: StateStore, faults: Any) -> None:
     assert store.bucket.name
     faults.raise_error("PutObject", ConnectionClosedError(endpoint_url="https://s3"))
     with pytest.raises(StateError, match="not known whether the write took effect"):
-        store.bucket.create("cdkd/x", b"{}")
+        store.bucket.put("cdkd/x", b"{}", etag=None)

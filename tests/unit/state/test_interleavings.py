@@ -34,9 +34,9 @@ class CounterScenario:
         self.bucket: Any = FakeStateBucket()
         self.now = 1_700_000_000.0
         self.successful_writes = 0
-        self.bucket.create(STATE, b'{"count": 0}')
+        self.bucket.put(STATE, b'{"count": 0}', etag=None)
         if lock:
-            self.bucket.create(LOCK, lock)
+            self.bucket.put(LOCK, lock, etag=None)
         self.processes: dict[int, SteppedProcess] = {}
         self.bucket.before_request = self._stop
 
@@ -66,7 +66,7 @@ class CounterScenario:
                 stored = self.bucket.get(STATE)
                 updated = {"count": json.loads(stored.body)["count"] + 1}
                 lock.check(REF)
-                self.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
+                self.bucket.put(STATE, json.dumps(updated).encode(), etag=stored.etag)
                 self.successful_writes += 1
             finally:
                 lock.release()
@@ -179,7 +179,7 @@ class LockStateMachine(RuleBasedStateMachine):
         if stored and self._holds(index):
             updated = {"count": json.loads(stored.body)["count"] + 1}
             with suppress(StateConflict):
-                self.scenario.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
+                self.scenario.bucket.put(STATE, json.dumps(updated).encode(), etag=stored.etag)
                 self.scenario.successful_writes += 1
 
     @rule(index=index, call=st.sampled_from(["acquire", "renew", "release"]), after=st.booleans())

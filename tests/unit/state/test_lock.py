@@ -22,7 +22,7 @@ READ_TIMEOUT = ReadTimeoutError(endpoint_url="https://s3")
 
 @pytest.fixture
 def lock(store: StateStore) -> StackLock:
-    return store.lock(SHOP, LockOperation.REVERT)
+    return store.control.lock(SHOP, LockOperation.REVERT)
 
 
 def get_stored_lock(s3: Any) -> dict[str, Any] | None:
@@ -84,11 +84,11 @@ def test_lock_of_a_later_release_is_respected(lock: StackLock, s3: Any, clock: A
 
 def test_two_of_our_own_processes_exclude_each_other(store: StateStore, lock: StackLock) -> None:
     with lock, pytest.raises(LockHeld, match="operation drift-revert"):
-        store.lock(SHOP, LockOperation.ACCEPT).acquire()
+        store.control.lock(SHOP, LockOperation.ACCEPT).acquire()
 
 
 def test_locks_of_other_stacks_and_regions_do_not_matter(store: StateStore, lock: StackLock) -> None:
-    other_lock = store.lock(StackRef("Shop", "eu-west-1"), LockOperation.ACCEPT)
+    other_lock = store.control.lock(StackRef("Shop", "eu-west-1"), LockOperation.ACCEPT)
     with lock, other_lock:
         lock.check(SHOP)
         other_lock.check(StackRef("Shop", "eu-west-1"))
@@ -165,7 +165,7 @@ def test_invalid_lock_fields_give_printable_message(
 def test_the_command_that_removes_a_lock_is_safe_to_paste(store: StateStore, s3: Any) -> None:
     s3.put_object(Bucket=BUCKET, Key="cdkd/a;reboot $(x)/us-east-1/lock.json", Body=b"[]")
     with pytest.raises(LockHeld, match=r"aws s3 rm 's3://.*a;reboot \$\(x\)/us-east-1/lock.json'"):
-        store.lock(StackRef("a;reboot $(x)", "us-east-1"), LockOperation.ACCEPT).acquire()
+        store.control.lock(StackRef("a;reboot $(x)", "us-east-1"), LockOperation.ACCEPT).acquire()
 
 
 def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: Any) -> None:

@@ -9,15 +9,15 @@ import pytest
 
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.model import NotComparedCause, StackRef, StackState, StateOrigin
-from driftwarden.state import parse_state
-from driftwarden.state.schema import UNKNOWN_REGION, choose_write_version
+from driftwarden.state.schema import UNKNOWN_REGION, choose_write_version, decode_document, read_document
 
 REF = StackRef("Shop", "eu-west-1")
 ORIGIN = StateOrigin(bucket="states", key="cdkd/Shop/eu-west-1/state.json", etag='"e"')
 
 
 def parse(document: Any, ref: StackRef = REF) -> StackState:
-    return parse_state(document if isinstance(document, bytes) else orjson.dumps(document), ref, ORIGIN)
+    body = document if isinstance(document, bytes) else orjson.dumps(document)
+    return read_document(decode_document(body, ref, ORIGIN), ref, ORIGIN)
 
 
 def make_row(**changes: Any) -> dict[str, Any]:
@@ -229,7 +229,7 @@ def test_control_characters_in_names_never_reach_an_error_message() -> None:
     origin = StateOrigin(bucket="b", key="cdkd/Sh\x1b\n\u2028/state.json", etag="e")
     for body in (b"{", b'{"version": "12\\u001b[0m\\n"}', b"[]"):
         with pytest.raises(StateUnreadable) as caught:
-            parse_state(body, hostile, origin)
+            decode_document(body, hostile, origin)
         assert str(caught.value).isprintable()
         assert "\\u001b" in str(caught.value)
 

@@ -135,7 +135,7 @@ def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
         put("Shop/us-east-1/state.json", resources={"Q": row}, version=11)
         read = store.load_document(SHOP)
         document = {**read.document, **other, "resources": {"Q": after}}
-        with store.lock(SHOP, LockOperation.ACCEPT) as lock:
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as lock:
             try:
                 store.save(read, document, lock=lock, redactor=redactor)
             except StateError as error:

@@ -226,7 +226,7 @@ class TestAncestors:
 class TestSaving:
     def save(self, store: StateStore, ref: StackRef = SHOP, **changes: Any) -> Any:
         loaded = store.load_document(ref)
-        with store.lock(ref, LockOperation.ACCEPT) as lock:
+        with store.control.lock(ref, LockOperation.ACCEPT) as lock:
             return store.save(loaded, {**loaded.document, **changes}, lock=lock, redactor=Redactor())
 
     def test_only_the_change_and_the_time_are_written(
@@ -274,7 +274,7 @@ class TestSaving:
         loaded = store.load_document(SHOP)
         put(REGIONAL_KEY, outputs={"by": "somebody else"})
         refused = pytest.raises(StateConflict, match=r"Shop \(us-east-1\) changed.*nothing was written")
-        with store.lock(SHOP, LockOperation.ACCEPT) as lock, refused:
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, refused:
             store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
         assert read_json(s3, REGIONAL_KEY)["outputs"] == {"by": "somebody else"}
 
@@ -284,7 +284,7 @@ class TestSaving:
         put(REGIONAL_KEY)
         loaded = store.load_document(SHOP)
         s3.delete_object(Bucket=BUCKET, Key=f"cdkd/{REGIONAL_KEY}")
-        with store.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
             store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
         assert list_keys(s3) == []
 
@@ -293,15 +293,15 @@ class TestSaving:
     ) -> None:
         put(REGIONAL_KEY)
         loaded = store.load_document(SHOP)
-        released = store.lock(SHOP, LockOperation.ACCEPT)
+        released = store.control.lock(SHOP, LockOperation.ACCEPT)
         with pytest.raises(LockHeld):
             store.save(loaded, loaded.document, lock=released, redactor=Redactor())
         with (
-            store.lock(StackRef("Other", "us-east-1"), LockOperation.ACCEPT) as other,
+            store.control.lock(StackRef("Other", "us-east-1"), LockOperation.ACCEPT) as other,
             pytest.raises(LockHeld),
         ):
             store.save(loaded, loaded.document, lock=other, redactor=Redactor())
-        with store.lock(SHOP, LockOperation.ACCEPT) as expired:
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as expired:
             clock.now += 31 * 60
             with pytest.raises(LockHeld):
                 store.save(loaded, loaded.document, lock=expired, redactor=Redactor())
@@ -321,7 +321,7 @@ class TestSaving:
     ) -> None:
         put(LEGACY_KEY, region="us-east-1")
         loaded = store.load_document(SHOP)
-        with store.lock(SHOP, LockOperation.ACCEPT) as lock:
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as lock:
             faults.return_error("DeleteObject", 403, "AccessDenied")
             store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
         assert store.load(SHOP).origin.key == f"cdkd/{REGIONAL_KEY}"
@@ -333,7 +333,7 @@ class TestSaving:
         put(LEGACY_KEY, region="us-east-1")
         loaded = store.load_document(SHOP)
         put(LEGACY_KEY if change == "legacy" else REGIONAL_KEY, region="us-east-1", outputs={"new": 1})
-        with store.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
+        with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
             store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
         assert f"cdkd/{LEGACY_KEY}" in list_keys(s3)
 

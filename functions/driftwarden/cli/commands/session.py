@@ -138,7 +138,7 @@ def load_ignore_rules(session: CommandSession, file: Path | None) -> tuple[FileR
     if session.store.control.has_bucket:
         _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
     try:
-        return session.store.load_ignore_rules()
+        return session.store.control.load_ignore_rules()
     except StateBucketError as error:
         session.out.warn(f"no ignore rule is applied: {error}")
         return ()

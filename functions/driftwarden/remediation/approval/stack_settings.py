@@ -172,5 +172,5 @@ class RevertibleStack:
             undeclared=self.undeclared,
             strict=True,
             compare_snapshot=self.compare_snapshot,
-            ignore=store.load_ignore_rules(),
+            ignore=store.control.load_ignore_rules(),
         )

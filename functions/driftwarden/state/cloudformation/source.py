@@ -13,7 +13,6 @@ from driftwarden.core.errors import LockHeld, StateConflict, StateError, StateNo
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import (
-    OtherStacks,
     ResourceState,
     SourceKind,
     StackRef,
@@ -76,9 +75,6 @@ class CloudFormationSource(StackSource):
     def warnings(self) -> tuple[str, ...]:
         return tuple(warning for catalog in self._catalogs.values() for warning in catalog.warnings)
 
-    def list_stacks(self) -> tuple[StackRef, ...]:
-        return tuple(self.list_revisions())
-
     def list_revisions(self) -> dict[StackRef, str]:
         return self._list(self._regions)
 
@@ -137,11 +133,6 @@ class CloudFormationSource(StackSource):
             if activity := _describe_activity(self._describe_lineage(ref)):
                 return LockStatus(activity=activity)
         return self.control.get_lock_status(ref)
-
-    def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
-        if refresh:
-            self._ownership = self._ownership.renew()
-        return self._ownership.exclude(ref)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
         lineage = self._describe_lineage(ref)

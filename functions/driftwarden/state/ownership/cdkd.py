@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection
-from functools import cache
+from functools import cache, partial
 
 from driftwarden.core.errors import StateError, StateUnreadable
 from driftwarden.core.model import StackRef, StateOrigin
@@ -26,14 +26,9 @@ class CdkdDeclarations:
         self._keys = keys
         self._uri = f"s3://{bucket.name}/"
         self.location = self._uri + keys.root
-        self._etags: dict[str, str] | None = None
-        self._is_deployment_lock = cache(self._check_lock)
-
-    def _list_etags(self) -> dict[str, str]:
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other buckets.
-        if self._etags is None:
-            self._etags = self._bucket.list_etags(self._keys.root)
-        return self._etags
+        self._list_etags = cache(partial(bucket.list_etags, keys.root))
+        self._is_deployment_lock = cache(self._check_lock)
 
     def list_stacks(self) -> dict[str, ListedStack]:
         return {

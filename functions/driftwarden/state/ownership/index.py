@@ -21,7 +21,7 @@ from driftwarden.state.ownership.storage import IndexContent, IndexStorage
 _TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
 _NO_ACCESS_CODES: Final = ACCESS_DENIED_CODES | {"InvalidClientTokenId", "OptInRequired"}
 """A region that is not enabled rejects the credentials (aws-cloudformation/rain#47)."""
-"""A region that the account has not enabled does not know its credentials."""
+
 
 _cache: Final[dict[tuple[str, str], IndexContent]] = {}
 """Reused by warm Lambda invocations. Keyed by location and storage, so stored claims reach no other user."""

@@ -63,7 +63,7 @@ class _StoredStack(ExtensibleModel):
 class _StoredIndex:
     """What a rewrite needs from the last read. `unknown_fields` is by stack key, and "" for the header."""
 
-    etag: str = ""
+    etag: str | None = None
     is_newer: bool = False
     unknown_fields: dict[str, dict[str, Any]] = field(default_factory=dict)
 
@@ -93,7 +93,7 @@ class IndexStorage:
         """Return the stored content, which is empty if the object is missing or unusable."""
         try:
             stored = self._bucket.get(self._build_key(location))
-            index = self._stored[location] = _StoredIndex(stored.etag if stored else "")
+            index = self._stored[location] = _StoredIndex(stored.etag if stored else None)
             return _parse(stored.body, index.unknown_fields) if stored else IndexContent()
         except InvalidObjectError as error:
             index.is_newer = error.is_newer
@@ -111,12 +111,9 @@ class IndexStorage:
             index = self._stored.setdefault(location, _StoredIndex())
             if index.is_newer:
                 return
-            body, etag = _serialize(content, index.unknown_fields), index.etag
+            body = _serialize(content, index.unknown_fields)
             try:
-                written = (
-                    self._bucket.replace(key, body, etag=etag) if etag else self._bucket.create(key, body)
-                )
-                index.etag = written.etag
+                index.etag = self._bucket.put(key, body, etag=index.etag).etag
             except StateConflict:
                 merge(self.load(location))
                 continue

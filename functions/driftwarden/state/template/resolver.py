@@ -14,6 +14,7 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, RETAIN_POLICIES, Properties, ResourceState, UnknownValue
 from driftwarden.core.property_paths import get_value, iter_strings
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.secrets.physical_ids import is_name_path
 from driftwarden.secrets.references import MASK
@@ -23,7 +24,6 @@ from driftwarden.state.template.inputs import Lookups, StackInputs
 from driftwarden.state.template.parser import Template, TemplateError
 from driftwarden.state.template.unknowns import SECRET, PathCollector, collapse, fill_unknowns, has_secret
 
-_NESTED_STACK_TYPE: Final = "AWS::CloudFormation::Stack"
 _SECRET_ATTRIBUTE: Final = re.compile(r"(ApiKey|Password|PrivateKey|Secret(AccessKey|String)?|Token)$")
 
 
@@ -156,7 +156,7 @@ class TemplateResolver:
         if logical_id not in self._template.resources or not self._inputs.physical_ids.get(logical_id):
             raise ValueUnavailable("the stack has no such resource")
         identity = self._get_identity(logical_id)
-        if identity.record.resource_type == _NESTED_STACK_TYPE and name.startswith("Outputs."):
+        if identity.record.resource_type == NESTED_STACK_TYPE and name.startswith("Outputs."):
             output = self._lookups.get_nested_output(identity.record, name.removeprefix("Outputs."))
             return SECRET if output == MASK else output
         if (
