@@ -107,13 +107,10 @@ class Clients:
         """Return a client that never retries, for writes that may not be idempotent."""
         return self._get_client("write", service, region or self.region)
 
-    @overload
-    def long_running_client(self, service: Literal["lambda"], region: str | None = None) -> LambdaClient: ...
-    @overload
-    def long_running_client(self, service: str, region: str | None = None) -> Any: ...
-    def long_running_client(self, service: str, region: str | None = None) -> Any:
-        """Return a client for synchronous Lambda invocations (one attempt, 900-second timeout)."""
-        return self._get_client("call", service, region or self.region)
+    def long_running_lambda_client(self) -> LambdaClient:
+        """Return a client for synchronous invocations (one attempt, 900-second timeout)."""
+        client: LambdaClient = self._get_client("call", "lambda", self.region)
+        return client
 
     def close_connections(self) -> None:
         """Close all connections and reset the throttle counts.
@@ -146,14 +143,10 @@ class Clients:
             region: Overrides the default region.
         """
         key = (service, operation, region or self.region)
-        paginator = self._paginators.get(key)
-        if paginator is None:
+        if key not in self._paginators:
             with self._lock:
-                paginator = self._paginators.get(key) or self.retrying_client(service, region).get_paginator(
-                    operation
-                )
-                self._paginators[key] = paginator
-        return paginator
+                self._paginators[key] = self.retrying_client(service, region).get_paginator(operation)
+        return self._paginators[key]
 
     def list_known_regions(self, service: str) -> list[str]:
         """Return the regions of the default region's partition in which botocore knows a service."""
@@ -189,25 +182,20 @@ class Clients:
 
     def _get_client(self, purpose: str, service: str, region: str) -> Any:
         key = (purpose, service, region)
-        client = self._clients.get(key)
-        if client is None:
+        if key not in self._clients:
             with self._lock:
-                client = self._clients.get(key)
-                if client is None:
-                    config = _build_config(
-                        max_attempts=_MAX_ATTEMPTS[purpose],
-                        timeout=_READ_TIMEOUTS.get(purpose, 30),
-                    )
-                    client = self._session.client(service, region_name=region, config=config)
-                    share_tls_context(client)
-                    client.meta.events.register(
-                        "response-received", partial(self._count_throttle, service, region)
-                    )
-                    if purpose == "read":
-                        from driftwarden.aws.validation import retry_transient_error
+                self._clients[key] = self._clients.get(key) or self._create_client(*key)
+        return self._clients[key]
 
-                        client.meta.events.register_last("needs-retry", retry_transient_error)
-                    self._clients[key] = client
+    def _create_client(self, purpose: str, service: str, region: str) -> Any:
+        config = _build_config(max_attempts=_MAX_ATTEMPTS[purpose], timeout=_READ_TIMEOUTS.get(purpose, 30))
+        client = self._session.client(service, region_name=region, config=config)
+        share_tls_context(client)
+        client.meta.events.register("response-received", partial(self._count_throttle, service, region))
+        if purpose == "read":
+            from driftwarden.aws.validation import retry_transient_error
+
+            client.meta.events.register_last("needs-retry", retry_transient_error)
         return client
 
     @property

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
+from driftwarden.compare.canonical.arns import SECRET_SUFFIX
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.canonical.unordered import find_unmatched
@@ -25,7 +26,6 @@ HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or a
 _GLOBALLY_NAMED: Final = ("AWS::IAM::", "AWS::Route53::", "AWS::S3::")
 _MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
 _REGIONAL_ARN: Final = re.compile(r"arn:[^:]+:[^:]+:(?P<region>[^:]+):")
-_SECRET_SUFFIX: Final = re.compile(r"-[A-Za-z0-9]{6}$")
 
 
 def find_declarations(
@@ -154,7 +154,7 @@ def list_parent_names(parent: ResourceState) -> set[str]:
     """Return the names by which a declaration can refer to `parent`."""
     name = parse_resource_name(parent.physical_id)
     if ":secret:" in parent.physical_id:
-        return {name, _SECRET_SUFFIX.sub("", name)}
+        return {name, SECRET_SUFFIX.sub("", name)}
     if parent.resource_type == "AWS::Route53::HostedZone":
         return {name, parse_resource_name(str(parent.properties.get("Name")))}
     return {name}

@@ -11,7 +11,7 @@ from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.explain import trace_rule
-from driftwarden.compare.rules import WILDCARD, PropertyContext, get_root_context
+from driftwarden.compare.rules import WILDCARD, PropertyContext, get_record_context
 from driftwarden.compare.sdk_values import apply_sdk_calls
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.schema import SchemaPath
@@ -34,7 +34,7 @@ def apply_controllers(
     Returns:
         The record and the baseline. A declared property that the baseline lacks is updated in the record.
     """
-    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    root = get_record_context(record)
     template, baseline = record.properties, apply_sdk_calls(record, baseline, live, context)
     for pattern, controller in root.rules.controlled_by.items():
         uncaptured = pattern[0] in template and pattern[0] not in baseline

@@ -13,7 +13,7 @@ from typing import Any, Final, TypeAlias
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.template import is_declared
 from driftwarden.compare.values import is_disabled, is_empty
 from driftwarden.core.findings import Gap
@@ -42,7 +42,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
         The outermost path of each value with the reason, sorted by path. List elements have their indexes.
     """
     reasons = {}
-    for prop, path, value in _iter_missing(_get_root(record), [((), record.properties)], [live]):
+    for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live]):
         if is_within(prop.pattern, prop.rules.deploy_inputs):
             continue
         if reason := _explain_uncovered(record, prop):
@@ -66,16 +66,12 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
     expanded = {name for expansion in (spec.expansions if spec else ()) for name in expansion.inputs}
     return [
         path
-        for prop, path, value in _iter_missing(_get_root(record), [((), record.properties)], [live])
+        for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live])
         # A reader may put an input in a request, such as the name of the hosted zone of a record.
         if _explain_uncovered(record, prop)
         and path[0] not in expanded
         and not (isinstance(value, str) and prop.pattern in prop.rules.deploy_inputs)
     ]
-
-
-def _get_root(record: ResourceState) -> PropertyContext:
-    return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
 
 
 def _iter_missing(
@@ -160,7 +156,7 @@ def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) ->
 
 def find_removed(record: ResourceState, live: Properties) -> list[str]:
     """Return the names of the declared properties that `live` lacks although AWS returns them when set."""
-    root = _get_root(record)
+    root = get_record_context(record)
     return [
         name
         for name, value in record.properties.items()

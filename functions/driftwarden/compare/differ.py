@@ -13,7 +13,6 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.canonical.unordered import find_unmatched
-from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.explain import (
@@ -25,6 +24,7 @@ from driftwarden.compare.explain import (
     trace_rule,
 )
 from driftwarden.compare.lists import ListComparator
+from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.objects import (
     are_both_disabled,
     diff_entries,
@@ -32,7 +32,7 @@ from driftwarden.compare.objects import (
     is_new_field,
     selects_other_variant,
 )
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
 from driftwarden.compare.values import (
     ValueComparator,
@@ -72,7 +72,7 @@ class ResourceDiffer:
             record=record,
             baseline=baseline,
             context=context,
-            root=get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api"),
+            root=get_record_context(record),
             values=ValueComparator(record=record, context=context, observed=observed),
             observed=observed,
             template=TemplateView(record.properties),
@@ -348,7 +348,7 @@ class ResourceDiffer:
 
     @trace_rule("The live value is the service's normalized form of the declared value.")
     def _is_normalized_by_service(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
-        if (convert := prop.rules.normalizers.get(prop.pattern)) is not None:
+        if (convert := prop.declaration.normalize) is not None:
             if aws is ABSENT:
                 return not self.observed and prop.is_default(convert(parent))
             return bool(convert(parent) == (aws.strip() if type(aws) is str else aws))

@@ -6,7 +6,7 @@ value.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import reduce
 from typing import Any
 
@@ -26,7 +26,7 @@ def get_property(resource_type: str, path: Path) -> PropertyContext:
 
 def has_elements(prop: PropertyContext) -> bool:
     """Return whether the elements of a property have paths of their own."""
-    return prop.pattern in prop.rules.element_keys or has_pairs(prop)
+    return prop.declaration.element_key is not None or has_pairs(prop)
 
 
 def has_pairs(prop: PropertyContext) -> bool:
@@ -47,8 +47,7 @@ def find_collection(resource_type: str, difference: Difference) -> PropertyConte
 
 def get_element_key(prop: PropertyContext, element: Any) -> str | None:
     """Return the key of a list element, or None if it has none. Unknown parts of a key are `***`."""
-    identify: Callable[[Any], str | None] = prop.rules.element_keys.get(prop.pattern, get_element_name)
-    return identify(to_plain_text(element))
+    return (prop.declaration.element_key or get_element_name)(to_plain_text(element))
 
 
 def index_elements(prop: PropertyContext, value: Any) -> dict[str, Any] | None:

@@ -107,10 +107,7 @@ class ListComparator:
     def _match_by_key(self, left: list[Any], right: list[Any], rule: KeyedList) -> bool:
         if len(left) != len(right):
             return False
-        state_by_key, live_by_key = (
-            _index_by_key(left, rule.key_fields),
-            _index_by_key(right, rule.key_fields),
-        )
+        state_by_key, live_by_key = (_index_by_key(side, rule.key_fields) for side in (left, right))
         if state_by_key is None or live_by_key is None:
             return find_unmatched(left, right, self._is_same_element) == ([], [])
         return state_by_key.keys() == live_by_key.keys() and all(

@@ -286,3 +286,23 @@ NAME_VALUE_FIELDS = (
     ("ParameterKey", "ParameterValue"),
 )
 """Field names of name-value pairs. A list of such pairs represents a map and is unordered."""
+
+AWS_MANAGED_FIELDS = frozenset(
+    {
+        "CreatedAt",
+        "CreatedDate",
+        "CreatedTime",
+        "CreationDate",
+        "CreationTime",
+        "LastModifiedAt",
+        "LastModifiedDate",
+        "LastModifiedTime",
+        "LastUpdateTime",
+        "LastUpdatedAt",
+        "LastUpdatedTime",
+        "OwnerId",
+        "RevisionId",
+        "UpdatedAt",
+    }
+)
+"""Fields that only AWS writes, at any depth. Excludes names that some types accept as input (`Status`)."""

@@ -8,7 +8,7 @@ from functools import cache, cached_property
 from typing import Any, Final
 
 from driftwarden.compare import name_rules
-from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.resources.read_coverage import list_covered, list_write_only
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, list_unread_paths
@@ -32,7 +32,6 @@ class TypeRules:
 
     name: str
     root: Shape
-    kinds: Mapping[SchemaPath, ComparisonMode]
     declarations: Mapping[SchemaPath, Prop]
     never_read_back: frozenset[SchemaPath]
     deploy_inputs: frozenset[SchemaPath]
@@ -46,11 +45,9 @@ class TypeRules:
     successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
     service_written: frozenset[SchemaPath]
     never_defaulted: frozenset[SchemaPath]
-    normalizers: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
     substitutions: Mapping[str, str]
     owned_by: Mapping[SchemaPath, OwnedElementsFinder]
     detachable: frozenset[SchemaPath]
-    element_keys: Mapping[SchemaPath, Callable[[Any], str | None]]
     autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
     controlled_by: Mapping[SchemaPath, Controller]
     defined_children: Mapping[str, DefinedChildren]
@@ -87,7 +84,6 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     return TypeRules(
         name=type_name,
         root=schema.root,
-        kinds={path: prop.kind for path, prop in declarations.items() if prop.kind},
         declarations=declarations,
         # Documents with substitutions are write-only in the schema, but the service returns them.
         never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
@@ -102,11 +98,9 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
         service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
         never_defaulted=_select_paths(declarations, lambda prop: prop.never_defaulted),
-        normalizers={path: prop.normalize for path, prop in declarations.items() if prop.normalize},
         substitutions=substitutions,
         owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
         detachable=_select_paths(declarations, lambda prop: prop.detachable),
-        element_keys={path: prop.element_key for path, prop in declarations.items() if prop.element_key},
         autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
         controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by}
         | {(name,): item.controlled_by for name, item in defined.items() if item.controlled_by},
@@ -259,7 +253,7 @@ class PropertyContext:
 
     @cached_property
     def declared_kind(self) -> ComparisonMode | None:
-        return self.rules.kinds.get(self.pattern)
+        return self.declaration.kind
 
     @cached_property
     def opaque(self) -> bool:
@@ -398,3 +392,8 @@ def get_root_context(type_name: str, *, by_service: bool = False) -> PropertyCon
     """Return the context of a resource's top-level object. See `get_type_rules` for the arguments."""
     rules = get_type_rules(type_name, by_service=by_service)
     return PropertyContext(rules=rules, shape=rules.root)
+
+
+def get_record_context(record: ResourceState) -> PropertyContext:
+    """Return the root context for the API through which a resource is read."""
+    return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -60,20 +60,12 @@ def _keep_observed_fields(observed: Any, declared: Any) -> Any:
 
 def is_declared(declared: Any, pattern: SchemaPath) -> bool:
     """Return whether the template declares any value at a schema path."""
-    return next(_iter_values(declared, pattern), ABSENT) is not ABSENT
-
-
-def _iter_values(value: Any, pattern: SchemaPath) -> Iterator[Any]:
-    if not pattern:
-        yield value
-    elif pattern[0] == WILDCARD and isinstance(value, list):
-        for item in value:
-            yield from _iter_values(item, pattern[1:])
-    elif isinstance(value, Mapping):
-        for child in (
-            value.values() if pattern[0] == WILDCARD else (value[key] for key in pattern[:1] if key in value)
-        ):
-            yield from _iter_values(child, pattern[1:])
+    if not pattern or declared is ABSENT:
+        return declared is not ABSENT
+    if pattern[0] == WILDCARD and isinstance(declared, Mapping | list):
+        items = declared.values() if isinstance(declared, Mapping) else declared
+        return any(is_declared(item, pattern[1:]) for item in items)
+    return is_declared(get_value(declared, pattern[:1]), pattern[1:])
 
 
 def mark_unknown_values(declared: Any) -> Any:

@@ -12,7 +12,7 @@ from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_property, index_elements, unwrap_pair
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.severity.unsafe import is_unsafe_value
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.undeclared import is_renamed_field
@@ -68,7 +68,7 @@ def find_unsafe_values(
 
     A value inside a list is reported as the whole list.
     """
-    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    root = get_record_context(record)
     declared = replace(record, observed=None)
     if not any(_Finder(declared, record.properties, values, context).find(root, record.properties, values)):
         return []

@@ -295,17 +295,14 @@ class ValueComparator:
         ignore_case = prop.create_only or aws.lower() in name_rules.TOGGLE_VALUES
         if state.lower() == aws.lower() and ignore_case and not prop.opaque:
             return True
-        if prop.shape.case_insensitive and scalars.normalize_enum_value(
-            state
-        ) == scalars.normalize_enum_value(aws):
+        normalize = scalars.normalize_enum_value
+        if prop.shape.case_insensitive and normalize(state) == normalize(aws):
             return True
         kind = prop.value_kind
         return kind is not None and self._is_equal_as_kind(kind, state, aws)
 
     def _is_equal_as_kind(self, kind: ComparisonKind, state: str, aws: str) -> bool:
-        if kind in TEMPLATE_NORMALIZERS and TEMPLATE_NORMALIZERS[kind](state) == TEMPLATE_NORMALIZERS[kind](
-            aws
-        ):
+        if (normalize := TEMPLATE_NORMALIZERS.get(kind)) and normalize(state) == normalize(aws):
             return True
         if kind is ComparisonKind.SERVICE_ROLE:
             return ":role/aws-service-role/" in aws

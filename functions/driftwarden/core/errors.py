@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
+from traceback import walk_tb
 
 
 class DriftwardenError(Exception):
@@ -162,11 +162,9 @@ def summarize_error(error: BaseException) -> str:
     """
     if isinstance(error, DriftwardenError):
         return str(error)
-    locations = list(_iter_frame_locations(error))
-    package_locations = [
-        location for location in locations if location.startswith("driftwarden.")
-    ] or locations
-    return f"{type(error).__name__} at {package_locations[-1]}" if package_locations else type(error).__name__
+    locations = _list_frame_locations(error)
+    locations = [location for location in locations if location.startswith("driftwarden.")] or locations
+    return f"{type(error).__name__} at {locations[-1]}" if locations else type(error).__name__
 
 
 def log_internal_error(log: logging.Logger, message: str, error: BaseException) -> str:
@@ -186,15 +184,12 @@ def log_internal_error(log: logging.Logger, message: str, error: BaseException) 
             "%s: %s, call stack: %s",
             message,
             summarize_error(cause),
-            ", ".join(_iter_frame_locations(cause)) or "none",
+            ", ".join(_list_frame_locations(cause)) or "none",
         )
         cause = cause.__cause__ or (None if cause.__suppress_context__ else cause.__context__)
     return summarize_error(error)
 
 
-def _iter_frame_locations(error: BaseException) -> Iterator[str]:
-    """Yield `module:line` for each frame, innermost last."""
-    trace = error.__traceback__
-    while trace is not None:
-        yield f"{trace.tb_frame.f_globals.get('__name__')}:{trace.tb_lineno}"
-        trace = trace.tb_next
+def _list_frame_locations(error: BaseException) -> list[str]:
+    """Return `module:line` for each frame, innermost last."""
+    return [f"{frame.f_globals.get('__name__')}:{line}" for frame, line in walk_tb(error.__traceback__)]

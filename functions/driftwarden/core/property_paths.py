@@ -90,3 +90,10 @@ def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
 def escape_pointer_token(name: str) -> str:
     """Escape one segment of a JSON pointer (RFC 6901, section 3)."""
     return name.replace("~", "~0").replace("/", "~1")
+
+
+def prune(value: Any, keep: Callable[[Any], bool]) -> Any:
+    """Return a copy of a JSON value without the map entries and list elements that `keep` rejects."""
+    if isinstance(value, Mapping):
+        return {key: prune(item, keep) for key, item in value.items() if keep(item)}
+    return [prune(item, keep) for item in value if keep(item)] if isinstance(value, list | tuple) else value

@@ -16,7 +16,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.property_paths import get_value, map_leaves
 from driftwarden.predeploy.values import mark_undetermined
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -81,11 +81,7 @@ class DeployedStack(ABC):
 
     def rewrite(self, value: Any, record: ResourceState) -> Any:
         """Return a new value of `record` in the form that the tool compares with the deployed one."""
-        if isinstance(value, Mapping):
-            return {key: self.rewrite(item, record) for key, item in value.items()}
-        if isinstance(value, list):
-            return [self.rewrite(item, record) for item in value]
-        return self._rewrite_text(value, record) if isinstance(value, str) else value
+        return map_leaves(value, lambda v: self._rewrite_text(v, record) if isinstance(v, str) else v)
 
     def read_parameter(self, name: str) -> str:
         """Return the current value of a Parameter Store parameter that is not a secret, or a token."""

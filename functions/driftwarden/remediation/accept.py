@@ -17,7 +17,7 @@ from driftwarden.compare.elements import (
     has_pairs,
     replace_element,
 )
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules import get_record_context, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.findings import Finding, Kind, Source
@@ -347,5 +347,5 @@ def _merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[S
 
 
 def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
-    root = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    root = get_record_context(record)
     return value in ({}, []) and name in root.rules.uncaptured

@@ -9,7 +9,7 @@ from typing import Any
 import orjson
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
 from driftwarden.core.difference import Difference

@@ -16,6 +16,7 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.model import ResourceState, StackRef, StackState
 from driftwarden.core.property_paths import iter_fields, iter_nodes
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.jobs import scan_resources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import LiveResolver
@@ -49,9 +50,7 @@ def read_other_sources(
 
 def list_relatives(state: StackState) -> Mapping[StackRef, Callable[[], StackState]]:
     """Return a loader for each other stack with the same root stack. Raises StateError."""
-    has_nested = any(
-        record.resource_type == "AWS::CloudFormation::Stack" for record in state.records.values()
-    )
+    has_nested = any(record.resource_type == NESTED_STACK_TYPE for record in state.records.values())
     return state.list_relatives() if has_nested or len(state.ref.lineage) > 1 else {}
 
 

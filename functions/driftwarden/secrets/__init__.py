@@ -6,7 +6,7 @@
 
 from driftwarden.secrets.collect import redact_request_values, register_live_secrets
 from driftwarden.secrets.findings import build_finding, mask_value
-from driftwarden.secrets.permissions import SecretRead, get_required_reads, get_secret_actions
+from driftwarden.secrets.permissions import SecretRead, get_required_reads
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver
@@ -23,7 +23,6 @@ __all__ = [
     "SecretRead",
     "build_finding",
     "get_required_reads",
-    "get_secret_actions",
     "mask_value",
     "redact_request_values",
     "register_live_secrets",

@@ -8,7 +8,6 @@ from typing import Any
 
 from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.core.model import ABSENT, Path
-from driftwarden.resources.registry import get_declaration
 
 
 def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
@@ -18,13 +17,8 @@ def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
 
 def get_substitution_targets(type_name: str, name: str) -> tuple[str, ...]:
     """Return the document properties that property `name` is substituted into. The lookup ignores case."""
-    substitutions = _index_substitutions(type_name)
+    substitutions = get_type_rules(type_name).substitutions
     return tuple(document for document, names in substitutions.items() if names.casefold() == name.casefold())
-
-
-def get_substitution_sources(type_name: str) -> Mapping[str, str]:
-    """Map each document property to the property that defines its `${name}` variables."""
-    return _index_substitutions(type_name)
 
 
 def to_schema_path(type_name: str, path: Path) -> Path:
@@ -55,13 +49,6 @@ def get_ignoring_case(properties: Mapping[str, Any], name: str) -> Any:
     if name in properties:
         return properties[name]
     return next((item for key, item in properties.items() if key.casefold() == name.casefold()), ABSENT)
-
-
-@cache
-def _index_substitutions(type_name: str) -> Mapping[str, str]:
-    spec = get_declaration(type_name)
-    declarations = spec.properties if spec else {}
-    return {path: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
 
 
 @cache

@@ -103,7 +103,7 @@ class _CredentialMasker:
         if isinstance(value, Mapping):
             return self._walk_map(value, path)
         if isinstance(value, list | tuple):
-            if _is_credential_path(path) and not _has_maps(value):
+            if _is_credential_path(path) and not any(isinstance(item, Mapping) for item in value):
                 return _mask_scalars(value, self._format_mask)
             return self._walk_list(value, path)
         return _mask_scalars(value, self._format_mask) if _is_credential_path(path) else value
@@ -235,25 +235,12 @@ def _is_credential_path(path: Path) -> bool:
         return False
     if is_named_like_secret(names[-1]):
         return True
-    return (
-        len(names) > 1
-        and isinstance(path[-1], str)
-        and _is_in_environment(path[:-1], maps_only=True)
-        and is_secret_variable(names[-1])
-    )
+    return isinstance(path[-1], str) and _is_in_environment(path[-2:-1]) and is_secret_variable(names[-1])
 
 
-def _is_in_environment(path: Path, *, maps_only: bool = False) -> bool:
-    """Return whether `path` is within environment variables. `maps_only` checks just the last segment."""
+def _is_in_environment(path: Path) -> bool:
+    """Return whether `path` is within environment variables."""
     names = [part.lower() for part in path if isinstance(part, str)]
-    if maps_only:
-        names = names[-1:]
-        if path and not isinstance(path[-1], str):
-            return False
     return any(
         "environment" in name or name.endswith("variables") or name == "defaultarguments" for name in names
     )
-
-
-def _has_maps(value: Any) -> bool:
-    return isinstance(value, list | tuple) and any(isinstance(item, Mapping) for item in value)

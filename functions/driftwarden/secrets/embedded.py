@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import base64
-import binascii
 import json
 import re
 import zlib
 from collections.abc import Iterator
 from typing import Any, Final
 
+from driftwarden.core.model import ABSENT
 from driftwarden.secrets.matcher import Span
 
 MAX_DOCUMENT_LENGTH: Final = 1 << 18
@@ -27,15 +27,17 @@ _BASE64_RUN: Final = re.compile(
 _CONTROL_CHARS: Final = re.compile(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
 
 
-def parse_embedded_json(text: str) -> dict[str, Any] | list[Any] | None:
-    """Parse a JSON object or array. Return None for other, oversized or too deeply nested input."""
-    if len(text) > MAX_DOCUMENT_LENGTH or text.lstrip()[:1] not in ("{", "["):
-        return None
+def parse_json_document(text: str, default: Any = ABSENT) -> Any:
+    """Parse a JSON object or array. Return `default` for other or too deeply nested input."""
     try:
-        document = json.loads(text)
+        return json.loads(text) if text.lstrip()[:1] in ("{", "[") else default
     except (ValueError, RecursionError):
-        return None
-    return document if isinstance(document, dict | list) else None
+        return default
+
+
+def parse_embedded_json(text: str) -> Any:
+    """Parse a JSON object or array of at most `MAX_DOCUMENT_LENGTH`. Return None for any other input."""
+    return parse_json_document(text, None) if len(text) <= MAX_DOCUMENT_LENGTH else None
 
 
 def needs_base64_decoding(text: str) -> bool:
@@ -51,18 +53,23 @@ def iter_base64_texts(text: str) -> Iterator[tuple[Span, str]]:
         if count == _MAX_BASE64_RUNS:
             return
         run = match[0]
-        decoded = "" if run.islower() or run.isupper() else _decode_base64(run)
+        decoded = "" if run.islower() or run.isupper() else _decode_run(run)
         if decoded:
             yield match.span(), decoded
 
 
-def _decode_base64(run: str) -> str:
-    packed = re.sub(r"\s", "", run).rstrip("=").replace("-", "+").replace("_", "/")
+def decode_base64(text: str) -> bytes:
+    """Decode standard or URL-safe Base64, ignoring whitespace and padding. Raises ValueError."""
+    packed = re.sub(r"\s", "", text).rstrip("=").replace("-", "+").replace("_", "/")
+    return base64.b64decode(packed + "=" * (-len(packed) % 4), validate=True)
+
+
+def _decode_run(run: str) -> str:
     try:
-        data = base64.b64decode(packed + "=" * (-len(packed) % 4), validate=True)
+        data = decode_base64(run)
         if data.startswith(_GZIP_MAGIC):
             data = zlib.decompressobj(wbits=31).decompress(data, MAX_DOCUMENT_LENGTH)
         decoded = data.decode()
-    except (binascii.Error, ValueError, zlib.error):
+    except (ValueError, zlib.error):
         return ""
     return "" if _CONTROL_CHARS.search(decoded) else decoded

@@ -70,9 +70,8 @@ def estimate_entropy(text: str) -> float:
 
 def is_username_or_host(name: str, value: str) -> bool:
     """Return whether a JSON key or parameter name identifies its value as a user name or host name."""
-    last_two_words = "".join(_WORDS.findall(name)[-2:]).lower()
     words = _WORDS.findall(name)
-    last_word = words[-1].lower() if words else ""
+    last_two_words, last_word = "".join(words[-2:]).lower(), "".join(words[-1:]).lower()
     if _USER_NAME.fullmatch(last_two_words) or _USER_NAME.fullmatch(last_word):
         return True
     return bool(_HOST_NAME.fullmatch(last_word) and _HOST.fullmatch(value))

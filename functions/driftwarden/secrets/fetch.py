@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from itertools import groupby
 from typing import Any, Final, TypeAlias
 
@@ -100,11 +101,8 @@ def fetch_secrets(clients: Clients, group: tuple[SecretSource, ...]) -> dict[Sec
     """
     results = _fetch_batch(clients, group) if len(group) > 1 else {}
     remaining = [source for source in group if source not in results]
-    if remaining:
-        with ThreadPoolExecutor(max_workers=min(_MAX_WORKERS, len(remaining))) as pool:
-            results.update(
-                zip(remaining, pool.map(lambda source: _fetch_one(clients, source), remaining), strict=True)
-            )
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        results.update(zip(remaining, pool.map(partial(_fetch_one, clients), remaining), strict=True))
     return results
 
 
@@ -171,9 +169,7 @@ def _batch_get_parameters(client: Any, names: list[str]) -> dict[str, FetchResul
 def _fetch_one(clients: Clients, source: SecretSource) -> FetchResult:
     from botocore.exceptions import BotoCoreError, ClientError
 
-    get_value: Callable[[Any, SecretSource], FetchResult] = (
-        _get_secret if source.service == SECRETS_MANAGER else _get_parameter
-    )
+    get_value = _get_secret if source.service == SECRETS_MANAGER else _get_parameter
     try:
         return get_value(clients.retrying_client(source.service, source.region), source)
     except ClientError as error:

@@ -6,13 +6,13 @@ do not align, the enclosing value is masked.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Path
+from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.references import MASK
 
 _IDENTITY_FIELDS: Final = (
@@ -56,18 +56,6 @@ def build_list_mask(elements: list[tuple[Any, SecretMask | None]]) -> SecretMask
     return SecretMask(
         elements=tuple(elements), safe_elements=tuple(raw for raw, mask in elements if mask is None)
     )
-
-
-def parse_json_document(text: str) -> Any:
-    """Parse a JSON object or array. Return ABSENT for any other string."""
-    if text.lstrip()[:1] in ("{", "["):
-        try:
-            document = json.loads(text)
-        except (ValueError, RecursionError):
-            return ABSENT
-        if isinstance(document, dict | list):
-            return document
-    return ABSENT
 
 
 def merge_masks(first: SecretMask | None, second: SecretMask | None) -> SecretMask | None:

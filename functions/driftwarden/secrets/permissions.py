@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Final
 
-from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.model import StackState
 from driftwarden.secrets.fetch import (
     BATCH_GET_SECRET,
     DECRYPT,
@@ -15,12 +15,17 @@ from driftwarden.secrets.fetch import (
     LIST_VERSIONS,
 )
 from driftwarden.secrets.references import (
+    PARAMETER_STORE,
     SECRETS_MANAGER,
-    DynamicReference,
     get_reference_region,
     parse_reference,
 )
-from driftwarden.secrets.resolve import get_needed_tokens, get_record_tokens
+from driftwarden.secrets.resolve import get_needed_tokens
+
+_ACTIONS: Final = {
+    SECRETS_MANAGER: (GET_SECRET, BATCH_GET_SECRET, LIST_VERSIONS, DECRYPT),
+    PARAMETER_STORE: (GET_PARAMETER, GET_PARAMETERS, DECRYPT),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -34,38 +39,15 @@ class SecretRead:
 
 
 def get_required_reads(state: StackState) -> tuple[SecretRead, ...]:
-    """Return the secrets and parameters that a scan of a stack needs, sorted and deduplicated."""
-    reads = set()
-    for reference in _parse(t for record in state.records.values() for t in get_needed_tokens(record, {})):
-        region = get_reference_region(reference, state)
-        if isinstance(region, str):
-            reads.add(
-                SecretRead(
-                    service=reference.service,
-                    region=region,
-                    name=reference.name,
-                    actions=_get_actions(reference),
-                )
-            )
-    return tuple(sorted(reads))
-
-
-def get_secret_actions(record: ResourceState) -> frozenset[str]:
-    """Return the IAM actions needed to resolve one resource's references.
+    """Return the secrets and parameters that a scan of a stack needs, sorted and deduplicated.
 
     The batch actions are optional: without them, secrets are read individually. `kms:Decrypt` is needed only
     for values encrypted with a customer managed key.
     """
-    return frozenset(
-        action for reference in _parse(get_record_tokens(record)) for action in _get_actions(reference)
-    )
-
-
-def _parse(tokens: Iterable[str]) -> list[DynamicReference]:
-    return [reference for reference in map(parse_reference, tokens) if reference.resolvable]
-
-
-def _get_actions(reference: DynamicReference) -> tuple[str, ...]:
-    if reference.service == SECRETS_MANAGER:
-        return (GET_SECRET, BATCH_GET_SECRET, LIST_VERSIONS, DECRYPT)
-    return (GET_PARAMETER, GET_PARAMETERS, DECRYPT)
+    tokens = (token for record in state.records.values() for token in get_needed_tokens(record, {}))
+    reads = {
+        SecretRead(service=item.service, region=region, name=item.name, actions=_ACTIONS[item.service])
+        for item in map(parse_reference, tokens)
+        if item.resolvable and isinstance(region := get_reference_region(item, state), str)
+    }
+    return tuple(sorted(reads))

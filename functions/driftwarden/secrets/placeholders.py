@@ -9,8 +9,6 @@ A placeholder that AWS already stores at the same path may be written back, sinc
 
 from __future__ import annotations
 
-import base64
-import binascii
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -19,7 +17,7 @@ from urllib.parse import unquote_plus
 
 from driftwarden.core.model import ABSENT, Marker, Path, SecretText
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
-from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.embedded import decode_base64, parse_json_document
 from driftwarden.secrets.references import MASK
 
 REFERENCE_PREFIX: Final = "{{resolve:"
@@ -105,7 +103,7 @@ def iter_placeholders(
         kind = "an unknown value"
         yield Placeholder(path=path, name=name, text=repr(value), kind=kind, writable=False)
     elif isinstance(value, bytes | bytearray):
-        yield from iter_placeholders(_decode_utf8(bytes(value)), path, name, depth)
+        yield from iter_placeholders(value.decode("utf-8", "replace"), path, name, depth)
     elif isinstance(value, str):
         yield from _find_in_text(value, path, name, depth)
 
@@ -186,37 +184,19 @@ def _describe_placeholder(text: str, depth: int) -> str:
     unquoted = unquote_plus(text) if "%" in text else text
     if unquoted != text and (kind := _describe_placeholder(unquoted, depth - 1)):
         return kind
-    decoded = _decode_base64(text)
-    return (
-        ""
-        if decoded is None
-        else next((placeholder.kind for placeholder in _find_in_text(decoded, (), "", depth - 1)), "")
-    )
+    decoded = _decode_text(text)
+    return decoded and next((item.kind for item in _find_in_text(decoded, (), "", depth - 1)), "")
 
 
-def _decode_base64(text: str) -> str | None:
-    joined = _LINE_BREAKS.sub("", text)
-    if not _BASE64.fullmatch(joined):
-        return None
-    standard = joined.rstrip("=").replace("-", "+").replace("_", "/")
+def _decode_text(text: str) -> str:
     try:
-        return base64.b64decode(standard + "=" * (-len(standard) % 4), validate=True).decode()
-    except (binascii.Error, ValueError):
-        return None
-
-
-def _decode_utf8(data: bytes) -> str:
-    return data.decode("utf-8", "replace")
+        return decode_base64(text).decode() if _BASE64.fullmatch(_LINE_BREAKS.sub("", text)) else ""
+    except ValueError:
+        return ""
 
 
 def _parse_document(text: str, depth: int, *, default: Any = ABSENT) -> Any:
-    if depth <= 0 or isinstance(text, SecretText):
-        return default
-    try:
-        document = parse_json_document(text)
-    except RecursionError:
-        return default
-    return default if document is ABSENT else document
+    return default if depth <= 0 or isinstance(text, SecretText) else parse_json_document(text, default)
 
 
 def _get_pair_name(pair: Mapping[Any, Any]) -> str:

@@ -57,10 +57,7 @@ def parse_reference(token: str) -> DynamicReference:
     secretsmanager token with extra fields gets an empty name, which makes it unresolvable.
     """
     service, _, rest = token[len("{{resolve:") : -len("}}")].partition(":")
-    if service != SECRETS_MANAGER:
-        return DynamicReference(text=token, service=service, name=rest)
-    field = _FIELD.search(rest)
-    if field is None:
+    if service != SECRETS_MANAGER or (field := _FIELD.search(rest)) is None:
         return DynamicReference(text=token, service=service, name=rest)
     selectors = rest[field.end() :].split(":")
     if len(selectors) > _MAX_SELECTORS:

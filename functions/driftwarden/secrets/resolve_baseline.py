@@ -22,7 +22,7 @@ from driftwarden.core.model import (
     StackState,
     UnknownValue,
 )
-from driftwarden.core.property_paths import is_within
+from driftwarden.core.property_paths import is_within, prune
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.secrets.aliases import (
     casefold_path,
@@ -32,6 +32,7 @@ from driftwarden.secrets.aliases import (
     to_schema_path,
 )
 from driftwarden.secrets.collect import collect_recorded_credentials
+from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.mask import (
     FULL_MASK,
     SecretMask,
@@ -39,7 +40,6 @@ from driftwarden.secrets.mask import (
     build_list_mask,
     get_nested_value,
     merge_masks,
-    parse_json_document,
 )
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
 from driftwarden.secrets.resolve import (
@@ -102,10 +102,11 @@ def resolve_baseline(
         mask = merge_masks(template.mask, mask)
     mask = _extend_mask_to_aliases(record, mask)
     if record.observed is not None:
-        display_values = apply_mask(display_values, mask, property_resolver.reference_texts)
+        display_values = apply_mask(display_values, mask, frozenset(property_resolver.reference_texts))
+    known = prune(template.value, _is_known)
     return ResolvedBaseline(
         values=node.value if isinstance(node.value, Mapping) else {},
-        template_values=_extract_known_values(template.value) if isinstance(template.value, Mapping) else {},
+        template_values=unwrap_secrets(known) if isinstance(known, Mapping) else {},
         cause=_select_cause(property_resolver.problems),
         reason=_format_reason(property_resolver.problems),
         gaps=tuple(property_resolver.gaps.values()),
@@ -147,15 +148,6 @@ def unwrap_secrets(value: Any) -> Any:
     return [unwrap_secrets(item) for item in value] if isinstance(value, list | tuple) else value
 
 
-def _extract_known_values(value: Any) -> Any:
-    """Return a plaintext copy without UNKNOWN and masked values."""
-    if isinstance(value, Mapping):
-        return {key: _extract_known_values(item) for key, item in value.items() if _is_known(item)}
-    if isinstance(value, list | tuple):
-        return [_extract_known_values(item) for item in value if _is_known(item)]
-    return unwrap_secrets(value)
-
-
 def _is_known(value: Any) -> bool:
     return value is not UNKNOWN and not (isinstance(value, str) and value == MASK)
 
@@ -178,17 +170,13 @@ class _PropertyResolver:
         self.originals: dict[str, str] = {}
         self.keys: dict[str, str] = {}
         self.unwritable: dict[str, str] = {}
-        self._reference_texts: set[str] = set()
+        self.reference_texts: set[str] = set()
         self._type = record.resource_type
         self._create_only = get_type_rules(self._type).create_only
         self._no_echo_paths = frozenset(_iter_no_echo_paths(record))
         self._casefolded_no_echo_paths = frozenset(map(casefold_path, self._no_echo_paths))
         self._resolutions = resolutions
         self._substituted = substituted
-
-    @property
-    def reference_texts(self) -> frozenset[str]:
-        return frozenset(self._reference_texts)
 
     def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
         """Record the template's unknown values. A create-only one cannot drift, so it sets no cause."""
@@ -245,12 +233,12 @@ class _PropertyResolver:
             return self._mark_unknown(raw, path)
         if not secret:
             return _ResolvedNode(text, text)
-        self._reference_texts.add(raw)
+        self.reference_texts.add(raw)
         self.originals[text] = raw
         return _ResolvedNode(SecretText(text), raw, FULL_MASK)
 
     def _mark_unknown(self, raw: str, path: Path) -> _ResolvedNode:
-        self._reference_texts.add(raw)
+        self.reference_texts.add(raw)
         self._mark_unwritable(path)
         return _ResolvedNode(UNKNOWN, raw, FULL_MASK)
 
@@ -354,7 +342,4 @@ def _format_reason(problems: Mapping[UnresolvedReference, None]) -> str:
 
 
 def _exists(leaf: Path, record: ResourceState) -> bool:
-    return (
-        get_nested_value(record.properties, leaf) is not ABSENT
-        or get_nested_value(record.baseline, leaf) is not ABSENT
-    )
+    return any(get_nested_value(side, leaf) is not ABSENT for side in (record.properties, record.baseline))

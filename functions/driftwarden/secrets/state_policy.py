@@ -9,17 +9,17 @@ safer than storing a secret.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Path, ResourceState
-from driftwarden.secrets.aliases import get_aliases, get_substitution_targets
+from driftwarden.core.property_paths import overlaps
+from driftwarden.secrets.aliases import casefold_path, get_aliases, get_substitution_targets
 from driftwarden.secrets.credentials import mask_credentials
-from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.placeholders import REFERENCE_PREFIX, find_new_placeholder
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
-
-NormalizedPath = tuple[str, ...]
 
 
 def check_state_write(record: ResourceState, path: Path, current: Any, value: Any, redactor: Redactor) -> str:
@@ -35,8 +35,7 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
     Returns:
         A user-facing reason if the write is rejected, otherwise an empty string.
     """
-    normalized = _normalize_path(path)
-    if any(_is_overlapping(normalized, secret_path) for secret_path in find_secret_paths(record)):
+    if overlaps(_normalize_path(path), find_secret_paths(record)):
         return (
             "the state has a secret reference or a mask at this path; use --revert, or change the "
             "reference in the template and deploy"
@@ -53,7 +52,7 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
     return ""
 
 
-def find_secret_paths(record: ResourceState) -> frozenset[NormalizedPath]:
+def find_secret_paths(record: ResourceState) -> frozenset[Path]:
     """Return the paths of masks and references in template and observed properties, with their aliases."""
     paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
     for properties in (record.properties, record.observed or {}):
@@ -62,12 +61,12 @@ def find_secret_paths(record: ResourceState) -> frozenset[NormalizedPath]:
         other
         for normalized in paths
         if normalized
-        for other in _iter_alias_paths(record.resource_type, normalized[0], normalized[1:])
+        for other in _iter_alias_paths(record.resource_type, str(normalized[0]), normalized[1:])
     ]
     return frozenset((*paths, *aliases))
 
 
-def _iter_alias_paths(resource_type: str, name: str, subpath: NormalizedPath) -> Iterator[NormalizedPath]:
+def _iter_alias_paths(resource_type: str, name: str, subpath: Path) -> Iterator[Path]:
     for other in get_aliases(resource_type, name):
         yield (other.casefold(), *subpath)
     for document in get_substitution_targets(resource_type, name):
@@ -91,17 +90,6 @@ def _iter_placeholder_paths(value: Any, path: Path) -> Iterator[Path]:
             yield from _iter_placeholder_paths(item, (*path, 0))
 
 
-def _normalize_path(path: Path) -> NormalizedPath:
+def _normalize_path(path: Path) -> Path:
     """Case-fold a path and cut it at the first list index, because lists may be reordered."""
-    names: list[str] = []
-    for part in path:
-        if not isinstance(part, str):
-            break
-        names.append(part.casefold())
-    return tuple(names)
-
-
-def _is_overlapping(path: NormalizedPath, other: NormalizedPath) -> bool:
-    """Return whether one path is a prefix of the other."""
-    shorter = min(len(path), len(other))
-    return path[:shorter] == other[:shorter]
+    return casefold_path(tuple(takewhile(lambda part: isinstance(part, str), path)))

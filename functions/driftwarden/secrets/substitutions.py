@@ -8,9 +8,10 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import apply_substitutions
+from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.secrets.aliases import casefold_path, get_ignoring_case, get_substitution_sources
-from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.aliases import casefold_path, get_ignoring_case
+from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.placeholders import REFERENCE_PREFIX
 from driftwarden.secrets.references import MASK
 
@@ -36,7 +37,7 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
     """Apply a resource's substitutions to its template or observed properties."""
     values: dict[str, Any] = {}
     missing_variables: dict[str, re.Pattern[str]] = {}
-    for name, source in get_substitution_sources(record.resource_type).items():
+    for name, source in get_type_rules(record.resource_type).substitutions.items():
         substitutions = get_ignoring_case(record.properties, source)
         document = properties.get(name, ABSENT)
         if substitutions is ABSENT or document is ABSENT:
@@ -74,5 +75,4 @@ def _split_substitutions(
 
 
 def _parse_if_json(document: Any) -> Any:
-    parsed = parse_json_document(document) if isinstance(document, str) else ABSENT
-    return document if parsed is ABSENT else parsed
+    return parse_json_document(document, document) if isinstance(document, str) else document

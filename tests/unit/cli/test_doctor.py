@@ -319,7 +319,7 @@ def test_scan_succeeds_only_with_clean_reports(
 ) -> None:
     deploy()
     response = {"Payload": io.StringIO(json.dumps(body)), "FunctionError": body.get("errorMessage")}
-    monkeypatch.setattr(Clients, "long_running_client", lambda *_: Mock(invoke=lambda **_: response))
+    monkeypatch.setattr(Clients, "long_running_lambda_client", lambda *_: Mock(invoke=lambda **_: response))
     result = run("scan")
     assert result.status == status
     assert expected in result.out

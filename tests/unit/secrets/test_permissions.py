@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from driftwarden.core.model import ResourceState, StackState
-from driftwarden.secrets import SecretRead, get_required_reads, get_secret_actions
+from driftwarden.secrets import SecretRead, get_required_reads
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:db-AbCdEf"
 
@@ -32,7 +32,7 @@ def test_every_resolvable_reference_names_its_actions(
         "kms:Decrypt",
     )
     parameter = ("ssm:GetParameter", "ssm:GetParameters", "kms:Decrypt")
-    assert get_secret_actions(record) == {*secret, *parameter}
+
     assert get_required_reads(make_state(record)) == (
         SecretRead(service="secretsmanager", region="eu-west-1", name="prod/db", actions=secret),
         SecretRead(service="secretsmanager", region="us-east-2", name=ARN, actions=secret),
@@ -40,8 +40,10 @@ def test_every_resolvable_reference_names_its_actions(
     )
 
 
-def test_a_record_without_references_needs_nothing(make_record: Callable[..., ResourceState]) -> None:
-    assert get_secret_actions(make_record({"A": "***", "B": "{{resolve:vault:x}}"})) == frozenset()
+def test_a_record_without_references_needs_nothing(
+    make_record: Callable[..., ResourceState], make_state: Callable[..., StackState]
+) -> None:
+    assert get_required_reads(make_state(make_record({"A": "***", "B": "{{resolve:vault:x}}"}))) == ()
 
 
 def test_a_reference_that_is_refused_needs_nothing(

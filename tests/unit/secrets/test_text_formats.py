@@ -9,7 +9,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.secrets import Redactor, register_live_secrets, resolve_baseline
-from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.embedded import parse_json_document
 from tests.support.scanners import make_scanner
 from tests.unit.secrets.conftest import build_findings
 

@@ -88,7 +88,7 @@ def _run_target(deployment: Deployment, target: StackScanTarget | FleetScanTarge
 
 
 def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> list[ScanResult]:
-    response = deployment.clients.long_running_client("lambda").invoke(
+    response = deployment.clients.long_running_lambda_client().invoke(
         FunctionName=target.arn, Payload=json.dumps(target.event).encode()
     )
     body = json.loads(response["Payload"].read())

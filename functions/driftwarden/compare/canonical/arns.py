@@ -11,6 +11,7 @@ LOG_GROUP = re.compile(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
 SECRET = re.compile(r"secret:(.+)-[A-Za-z0-9]{6}")
 SECRET_SUFFIX = re.compile(r"-[A-Za-z0-9]{6}$")
 """Random suffix that Secrets Manager appends to a secret's name. A partial ARN omits it."""
+TYPED_RESOURCE = re.compile(r"[a-zA-Z-]+(?P<separator>[:/])(?P<name>.+)", re.DOTALL)
 NAME_SUFFIX = re.compile(r".+:\w+Name/(.+)")
 TASK_DEFINITION = re.compile(r"task-definition/(.+):\d+")
 ACCOUNT_ROOT = re.compile(r"arn:aws[\w-]*:iam::(\d{12}):root")
@@ -55,20 +56,14 @@ def get_short_forms(arn: str, region: str, account: str | None) -> frozenset[str
         return frozenset()
     resource = match["resource"]
     short_forms = {resource, f"{match['account']}:{resource}"}
-    kind, separator, rest = _split(resource)
-    if separator:
-        short_forms.add(rest)
-    if separator == "/" and kind:
-        short_forms.add(resource.rsplit("/", 1)[-1])
+    if typed := TYPED_RESOURCE.match(resource):
+        short_forms.add(typed["name"])
+        if typed["separator"] == "/":
+            short_forms.add(resource.rsplit("/", 1)[-1])
     for pattern in (SECRET, TASK_DEFINITION, NAME_SUFFIX):
         if (name_match := pattern.fullmatch(resource)) is not None:
             short_forms.add(name_match.group(1))
     return frozenset(short_forms)
-
-
-def _split(resource: str) -> tuple[str, str, str]:
-    match = re.match(r"([a-zA-Z-]+)([:/])(.+)", resource, re.DOTALL)
-    return (match[1], match[2], match[3]) if match else ("", "", resource)
 
 
 def is_same_resource(state: str, aws: str, region: str, account: str | None) -> bool:

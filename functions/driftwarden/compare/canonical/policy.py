@@ -35,9 +35,7 @@ def is_policy(value: Any) -> bool:
     """Return whether the value is a mapping with a `Statement` whose entries all have an `Effect`."""
     if not isinstance(value, Mapping) or "Statement" not in value:
         return False
-    statements = value["Statement"]
-    entries = statements if isinstance(statements, list) else [statements]
-    return all(isinstance(item, Mapping) and "Effect" in item for item in entries)
+    return all(isinstance(item, Mapping) and "Effect" in item for item in get_statements(value))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -38,10 +38,7 @@ def is_equal_as_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
             and right is not None
             and (left == right or _to_float32(left) == _to_float32(right))
         )
-    if kinds == ("boolean",):
-        left_flag, right_flag = _parse_bool(state), _parse_bool(aws)
-        return left_flag is not None and left_flag == right_flag
-    return False
+    return kinds == ("boolean",) and state.lower() == aws.lower() and aws.lower() in ("true", "false")
 
 
 def normalize_enum_value(text: str) -> str:
@@ -64,7 +61,3 @@ def _parse_number(text: str) -> Decimal | None:
         return Decimal(text)
     except InvalidOperation:
         return None
-
-
-def _parse_bool(text: str) -> bool | None:
-    return {"true": True, "false": False}.get(text.lower())

@@ -9,6 +9,7 @@ from threading import Lock
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import prune
 
 _EVALUATION_ERRORS: Final = (
     ArithmeticError,
@@ -29,7 +30,7 @@ def matches_transform(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
     """
     if aws is ABSENT or aws is None:
         return False
-    json_scope = _copy_json(scope)
+    json_scope = prune(scope, _is_json)
     return any(_evaluate(expression, json_scope) == aws for expression in expressions)
 
 
@@ -58,14 +59,6 @@ def _evaluate(expression: str, scope: Any) -> Any:
             return None
 
 
-def _copy_json(value: Any) -> Any:
-    """Copy a value without its markers and secrets."""
-    if isinstance(value, Mapping):
-        return {key: _copy_json(item) for key, item in value.items() if _is_json(item)}
-    if isinstance(value, list):
-        return [_copy_json(item) for item in value if _is_json(item)]
-    return value
-
-
 def _is_json(value: Any) -> bool:
+    """Reject markers and secrets."""
     return type(value) in (str, int, float, bool, dict, list, type(None)) or isinstance(value, Mapping)

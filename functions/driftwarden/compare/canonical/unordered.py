@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from driftwarden.core.list_diff import diff_lists
+
 EqualityCheck = Callable[[Any, Any], bool]
 
 
@@ -24,7 +26,7 @@ def find_unmatched(
     Returns:
         The unpaired baseline elements and the unpaired live elements.
     """
-    left, right = _drop_equal(list(state), list(aws))
+    left, right = diff_lists(state, aws)
     matches: dict[int, int] = {}
 
     def try_match(index: int, visited: set[int]) -> bool:
@@ -39,13 +41,3 @@ def find_unmatched(
 
     unpaired = [left[index] for index in range(len(left)) if not try_match(index, set())]
     return unpaired, [value for index, value in enumerate(right) if index not in matches]
-
-
-def _drop_equal(left: list[Any], right: list[Any]) -> tuple[list[Any], list[Any]]:
-    remaining: list[Any] = []
-    for value in left:
-        try:
-            right.remove(value)
-        except ValueError:
-            remaining.append(value)
-    return remaining, right

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.formatting.list_diff import diff_lists
 from driftwarden.core.formatting.truncate import (
     fits_in_excerpt,
     format_excerpt,
@@ -13,6 +12,7 @@ from driftwarden.core.formatting.truncate import (
     format_json,
     shorten,
 )
+from driftwarden.core.list_diff import diff_lists
 
 _MAX_PATH_LENGTH: Final = 255
 _ABSENT_LABEL: Final = "(nothing)"

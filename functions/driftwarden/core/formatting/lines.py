@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
-from driftwarden.core.formatting.list_diff import diff_lists
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT
 
 MAX_VALUE_LENGTH: Final = 400

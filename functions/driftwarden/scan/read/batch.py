@@ -6,9 +6,8 @@ A denied or malformed batch falls back to individual reads, as does any differen
 from __future__ import annotations
 
 import logging
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final, TypeAlias
 
@@ -63,7 +62,7 @@ class BatchRequest:
 
     def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
         operation, region = self.batch.operation, self.access.region
-        params = _insert_names(list(self.targets), self.params)
+        params = map_leaves(self.params, lambda leaf: list(self.targets) if leaf is RESOURCE_NAMES else leaf)
         if self.batch.paginate:
             return self.access.paginate(self.service, operation, params, region)
         return iter([self.access.request(self.service, operation, params, region)])
@@ -95,16 +94,11 @@ def plan_batch_requests(
                 continue
             service = batch.service or context.spec.service
             request = repr((service, batch.operation, params, batch.items_path, context.region))
-            batch_request = requests.get(request)
-            if batch_request is None:
-                batch_request = requests[request] = BatchRequest(
-                    service=service,
-                    batch=batch,
-                    params=params,
-                    access=context.access,
-                    targets=defaultdict(list),
+            if request not in requests:
+                requests[request] = BatchRequest(
+                    service=service, batch=batch, params=params, access=context.access, targets={}
                 )
-            batch_request.targets[str(name)].append((batch, prefetched))
+            requests[request].targets.setdefault(str(name), []).append((batch, prefetched))
     for batch_request in requests.values():
         if sum(map(len, batch_request.targets.values())) >= _MIN_BATCH_SIZE:
             yield from _split(batch_request)
@@ -115,13 +109,7 @@ def _split(request: BatchRequest) -> Iterator[BatchRequest]:
     names = list(request.targets)
     size = request.batch.max_names or len(names)
     for start in range(0, len(names), size):
-        yield BatchRequest(
-            service=request.service,
-            batch=request.batch,
-            params=request.params,
-            access=request.access,
-            targets={name: request.targets[name] for name in names[start : start + size]},
-        )
+        yield replace(request, targets={name: request.targets[name] for name in names[start : start + size]})
 
 
 def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> PrefetchedResponses:
@@ -148,7 +136,3 @@ def _join_item(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> 
         other = prefetched[operation]({})
         item = {**item, **{name: other[name] for name in fields if name in other}}
     return item
-
-
-def _insert_names(names: list[str], template: Any) -> Any:
-    return map_leaves(template, lambda leaf: names if leaf is RESOURCE_NAMES else leaf)

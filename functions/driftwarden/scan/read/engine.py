@@ -156,11 +156,8 @@ def _find_match(
     parent_path = str(call.result_path).rpartition(".")[0]
     if part is ABSENT and (not parent_path or get_path(response, parent_path) is ABSENT):
         return ABSENT
-    found = (
-        next((element for element in part if matches(element, context)), ABSENT)
-        if part is not ABSENT
-        else part
-    )
+    elements = () if part is ABSENT else part
+    found = next((element for element in elements if matches(element, context)), ABSENT)
     if found is ABSENT:
         raise ResourceDeletedError
     return found
@@ -182,12 +179,10 @@ def _run_sub_call(call: Call, context: ReadContext) -> Any:
             context.prefetch_cache.used = True
             return inferred
     params = context.fill(call.params)
+    if params is ABSENT:
+        return ABSENT
     # If the endpoint does not support the operation, the feature cannot be configured.
-    response = (
-        ABSENT
-        if params is ABSENT
-        else _send_call(call, context, params, call.not_configured_codes + UNKNOWN_OPERATION_CODES)
-    )
+    response = _send_call(call, context, params, UNKNOWN_OPERATION_CODES)
     if response is ABSENT:
         return ABSENT
     if callable(call.result_path):
@@ -208,12 +203,8 @@ def _send_call(
 ) -> Any:
     part = call.result_path if call.result_path and isinstance(call.result_path, str) else ALL_LISTS
     paginate_path = part if call.paginate else ""
-    response = context.call(
-        call.operation,
-        params,
-        not_configured_codes=absent or call.not_configured_codes,
-        paginate_path=paginate_path,
-    )
+    codes = call.not_configured_codes + absent
+    response = context.call(call.operation, params, not_configured_codes=codes, paginate_path=paginate_path)
     if isinstance(response, dict):
         response.pop("ResponseMetadata", None)
     return response

@@ -25,39 +25,23 @@ class TokenBucket:
     `rate` is in requests per second, `burst` in requests, and times in monotonic seconds. Not thread-safe.
     """
 
-    __slots__ = (
-        "_burst",
-        "_max_rate",
-        "_rate",
-        "_recent",
-        "_recovery_step",
-        "_throttled_at",
-        "_tokens",
-        "_updated_at",
-    )
-
     def __init__(self, rate: float, burst: float) -> None:
-        self._max_rate = self._rate = rate
+        self._max_rate = self.rate = rate
         self._burst = self._tokens = burst
         self._recovery_step = 0.0
         self._updated_at: float | None = None
         self._throttled_at: float | None = None
         self._recent: deque[float] = deque(maxlen=512)
 
-    @property
-    def rate(self) -> float:
-        """Current rate in requests per second."""
-        return self._rate
-
     def reserve(self, now: float) -> float:
         """Take a token and return the seconds to wait before sending the request."""
         if self._updated_at is not None:
             elapsed = now - self._updated_at
-            self._rate = min(self._max_rate, self._rate + elapsed * self._recovery_step)
-            self._tokens = min(self._burst, self._tokens + elapsed * self._rate)
+            self.rate = min(self._max_rate, self.rate + elapsed * self._recovery_step)
+            self._tokens = min(self._burst, self._tokens + elapsed * self.rate)
         self._updated_at = now
         self._tokens -= 1
-        delay = -self._tokens / self._rate if self._tokens < 0 else 0.0
+        delay = -self._tokens / self.rate if self._tokens < 0 else 0.0
         self._recent.append(now + delay)
         return delay
 
@@ -67,8 +51,8 @@ class TokenBucket:
             return
         self._throttled_at = now
         recent_requests = sum(1 for timestamp in self._recent if now - 1 < timestamp <= now)
-        previous_rate = min(self._rate, float(max(recent_requests, 1)))
-        self._rate = max(_MIN_RATE, previous_rate / 2)
+        previous_rate = min(self.rate, float(max(recent_requests, 1)))
+        self.rate = max(_MIN_RATE, previous_rate / 2)
         self._recovery_step = previous_rate * _RECOVERY_PER_SECOND
-        self._burst = min(self._burst, max(1.0, self._rate))
+        self._burst = min(self._burst, max(1.0, self.rate))
         self._tokens = min(self._tokens, 0.0)

@@ -15,11 +15,11 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.kms import is_resolved_alias
+from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.objects import is_new_field
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.split import find_differences

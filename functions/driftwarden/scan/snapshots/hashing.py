@@ -79,7 +79,9 @@ class ValueEncoder:
 
     def hash(self, value: Any, *, is_secret: bool) -> str | None:
         """Return the hash of a value, or None for a secret if there is no key."""
-        return self._hash_secret(value) if is_secret else _hash_long_value(value)
+        if is_secret:
+            return self.hasher(json.dumps(to_json_value(value), sort_keys=True).encode())
+        return _HASH_PREFIX + hashlib.sha256(dumps(value)).hexdigest()
 
     def may_match(self, stored: Any, value: Any) -> bool:
         """Return whether `stored` is a hash of `value`, or one that cannot be checked without the key."""
@@ -100,13 +102,6 @@ class ValueEncoder:
             if isinstance(value, list) and isinstance(masked, list) and len(value) == len(masked):
                 return list(map(self._encode, value, masked))
         return self.hash(value, is_secret=is_secret) or MASK
-
-    def _hash_secret(self, value: Any) -> str | None:
-        return self.hasher(json.dumps(to_json_value(value), sort_keys=True).encode())
-
-
-def _hash_long_value(value: Any) -> str:
-    return _HASH_PREFIX + hashlib.sha256(dumps(value)).hexdigest()
 
 
 def is_keyed(value: Any) -> bool:

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from driftwarden.core.formatting.list_diff import diff_lists
+from driftwarden.core.list_diff import diff_lists
 
 
 @pytest.mark.parametrize(
