@@ -9,7 +9,6 @@ from collections import deque
 from collections.abc import Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from itertools import islice
 from queue import SimpleQueue
 from threading import Event, Semaphore
 from typing import Generic, TypeVar
@@ -30,20 +29,17 @@ def chain_concurrently(
         buffer_size: Maximum number of unconsumed items per stream.
         stop_event: Set when the generator ends for any reason. Workers then stop at their next item.
     """
-    pending = iter(streams)
     workers: deque[_StreamWorker[T]] = deque()
     with ThreadPoolExecutor(max_workers, thread_name_prefix="stream") as pool:
         try:
-            workers.extend(
-                _start_worker(stream, buffer_size, stop_event, pool)
-                for stream in islice(pending, max_workers)
-            )
-            while workers:
-                yield from workers[0].iter_items()
-                workers.popleft()
-                workers.extend(
-                    _start_worker(stream, buffer_size, stop_event, pool) for stream in islice(pending, 1)
-                )
+            for stream in streams:
+                workers.append(_StreamWorker(stream, buffer_size, stop_event))
+                pool.submit(workers[-1].run)
+                if len(workers) == max_workers:
+                    yield from workers[0].iter_items()
+                    workers.popleft()
+            for worker in workers:
+                yield from worker.iter_items()
         finally:
             stop_event.set()
             for worker in workers:
@@ -86,11 +82,3 @@ class _StreamWorker(Generic[T]):
         except Exception as error:
             end = _EndOfStream(error)
         self._buffer.put(end)
-
-
-def _start_worker(
-    stream: Iterator[T], buffer_size: int, stop_event: Event, pool: ThreadPoolExecutor
-) -> _StreamWorker[T]:
-    worker = _StreamWorker(stream, buffer_size, stop_event)
-    pool.submit(worker.run)
-    return worker

@@ -44,10 +44,10 @@ _HANGING_INDENT: Final = 4
 
 
 class ConsoleOutput:
-    """Writer for a command's stdout and stderr that redacts secrets."""
+    """Writer for a command's stdout and stderr that redacts secrets. With `json`, text goes to stderr."""
 
     def __init__(self, *, json: bool, redactor: Redactor) -> None:
-        self._json = json
+        self.json = json
         self._verbose = False
         self._redactor = redactor
         self._stderr = _create_console(sys.stderr)
@@ -72,7 +72,7 @@ class ConsoleOutput:
 
     def print_reports(self, reports: Iterable[StackReport], file: Path | None = None) -> None:
         """Stream stack reports as JSON or text to `file`, or to stdout if it is None."""
-        if self._json:
+        if self.json:
             # Redact before serializing, so that a secret that is a common word cannot alter field names.
             redacted = (build_stack_object(self._redactor.redact_report(report)) for report in reports)
             self.write_document(stream_json_array(redacted), file)
@@ -123,11 +123,6 @@ class ConsoleOutput:
     def _width(self) -> int:
         """Terminal width in columns, or 0 if the output is not a terminal."""
         return self._text_console.width if self._text_console.is_terminal else 0
-
-    @property
-    def json(self) -> bool:
-        """Whether stdout is reserved for machine-readable output."""
-        return self._json
 
     def print_lines(self, lines: Iterable[StyledLine]) -> None:
         """Print styled lines of text."""

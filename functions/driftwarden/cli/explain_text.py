@@ -12,6 +12,7 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome
 from driftwarden.reports.display import format_resource, sort_findings
@@ -169,9 +170,8 @@ def _format_status(finding: TrackedFinding) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
     alerted = f"last alerted {finding.last_alerted}" if finding.last_alerted else "not alerted yet"
     flapping = ", flapping" if finding.is_flapping else ""
-    times = f"seen {finding.count:,} time{'' if finding.count == 1 else 's'}"
     text = (
         f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
-        f"{times}, {alerted}{flapping}"
+        f"seen {format_count(finding.count, 'time')}, {alerted}{flapping}"
     )
     return escape_controls(f"{text}; {finding.end_reason}" if finding.end_reason else text)

@@ -59,31 +59,19 @@ def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterato
 
 
 def _compare_line(line: str | bytes, why: bool) -> dict[str, Any]:
-    case: Any = None
     try:
         case = orjson.loads(line)
-        return {"id": _require_id(case), **_compare_case(case, why)}
     except orjson.JSONDecodeError:
         return {"id": None, "outcome": "error", "error": "the line is not JSON"}
-    except _InvalidCaseError as error:
-        return {"id": _get_id(case), "outcome": "error", "error": str(error)}
-    except Exception as error:
-        return {
-            "id": _get_id(case),
-            "outcome": "error",
-            "error": f"the line cannot be compared: "
-            f"{log_internal_error(log, 'comparing a line failed', error)}",
-        }
-
-
-def _require_id(case: Any) -> Any:
     if not isinstance(case, Mapping) or "id" not in case:
-        raise _InvalidCaseError("the line is not an object with an id")
-    return case["id"]
-
-
-def _get_id(case: Any) -> Any:
-    return case.get("id") if isinstance(case, Mapping) else None
+        return {"id": None, "outcome": "error", "error": "the line is not an object with an id"}
+    try:
+        return {"id": case["id"], **_compare_case(case, why)}
+    except _InvalidCaseError as error:
+        problem = str(error)
+    except Exception as error:
+        problem = f"the line cannot be compared: {log_internal_error(log, 'comparing a line failed', error)}"
+    return {"id": case["id"], "outcome": "error", "error": problem}
 
 
 def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:

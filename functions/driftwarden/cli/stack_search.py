@@ -14,7 +14,7 @@ from driftwarden.cli.source_selection import switch_source
 from driftwarden.core.construct_paths import contains_construct, find_selector, is_construct_path
 from driftwarden.core.errors import StateBucketNotFound, StateError, StateNotFound, UsageError
 from driftwarden.core.finding_ids import find_stack, is_finding_id
-from driftwarden.core.formatting.names import format_stack_name, format_untrusted
+from driftwarden.core.formatting.names import format_count, format_stack_name, format_untrusted
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state.selection import get_only_name, is_pattern, search_stacks, suggest_names
@@ -171,7 +171,7 @@ class StackSearch:
             count = sum(ref.source is kind for ref in refs)
             problem = "; NOT fully readable" if any(kind is source for source, _ in self.failures) else ""
             place = self._searched.get(kind, "state bucket")
-            parts.append(f"{name}: {count:,} stack{'' if count == 1 else 's'} ({place}{problem})")
+            parts.append(f"{name}: {format_count(count, 'stack')} ({place}{problem})")
         self._session.out.print_note(f"Covered {', '.join(parts)}")
 
     def _select_by_name(self, name: str, *, nested: bool) -> list[StackRef]:

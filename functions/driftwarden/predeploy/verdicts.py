@@ -11,6 +11,7 @@ from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
@@ -114,6 +115,4 @@ def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChang
 
 
 def _format_names(paths: Iterable[Path]) -> str:
-    names = list(dict.fromkeys(format_path(path[:1]) for path in paths if path))
-    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(names[:_MAX_NAMES]) + more
+    return join_names(list(dict.fromkeys(format_path(path[:1]) for path in paths if path)), _MAX_NAMES)

@@ -10,6 +10,7 @@ from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.findings import Gap
+from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     ABSENT,
@@ -108,7 +109,7 @@ def resolve_baseline(
         values=node.value if isinstance(node.value, Mapping) else {},
         template_values=unwrap_secrets(known) if isinstance(known, Mapping) else {},
         cause=_select_cause(property_resolver.problems),
-        reason=_format_reason(property_resolver.problems),
+        reason="; ".join(truncate_list([item.reason for item in property_resolver.problems], _MAX_REASONS)),
         gaps=tuple(property_resolver.gaps.values()),
         is_provisional=bool(unneeded) or any(token not in resolutions for token in tokens),
         masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
@@ -333,12 +334,6 @@ def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCa
     """Prefer REFUSED over other causes, because the user can fix it."""
     causes = {problem.cause for problem in problems}
     return NotComparedCause.REFUSED if NotComparedCause.REFUSED in causes else next(iter(causes), None)
-
-
-def _format_reason(problems: Mapping[UnresolvedReference, None]) -> str:
-    reasons = [problem.reason for problem in problems]
-    omitted = len(reasons) - _MAX_REASONS
-    return "; ".join(reasons[:_MAX_REASONS]) + (f"; and {omitted} more" if omitted > 0 else "")
 
 
 def _exists(leaf: Path, record: ResourceState) -> bool:

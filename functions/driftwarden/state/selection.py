@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from driftwarden.core.construct_paths import has_default_name
 from driftwarden.core.errors import StateNotFound, UsageError
-from driftwarden.core.formatting.names import format_stack_name, format_untrusted
+from driftwarden.core.formatting.names import format_stack_name, format_untrusted, join_names
 from driftwarden.core.model import StackId, StackRef
 
 _MAX_LISTED = 20
@@ -166,6 +166,4 @@ def suggest_names(name: str, names: Collection[str], fallback_label: str) -> str
 
 
 def _format_list(values: Iterable[str], limit: int = _MAX_LISTED) -> str:
-    texts = sorted(format_untrusted(value) for value in values)
-    more = f" and {len(texts) - limit} more" if len(texts) > limit else ""
-    return ", ".join(texts[:limit]) + more
+    return join_names(sorted(map(format_untrusted, values)), limit)

@@ -11,6 +11,7 @@ from driftwarden.cli.commands.doctor_check import Check, catch_errors
 from driftwarden.core.answer import combine_any
 from driftwarden.core.deployment_outputs import ALARMS_OUTPUT, ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.exit_codes import DRIFTED
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.model import UNKNOWN, StackId
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.filter_policy import matches_filter_policy
@@ -48,7 +49,7 @@ def _check_schedules(deployment: Deployment) -> Iterator[Check]:
         *deployment.list_targets(FleetScanTarget),
     ]
     if stopped := [target.name for target in targets if target.arn not in scheduled]:
-        message = f"No enabled schedule starts the scans of {_join_names(stopped)}."
+        message = f"No enabled schedule starts the scans of {join_names(stopped, _MAX_LISTED_NAMES)}."
         yield Check("fail", "schedules", message, "Enable or restore them in EventBridge Scheduler.")
     else:
         yield Check("ok", "schedules", f"{len(targets)} enabled.")
@@ -64,7 +65,7 @@ def _check_concurrency(deployment: Deployment, functions: Sequence[str]) -> Iter
         if response.get("ReservedConcurrentExecutions") == 0
     ]
     if stopped:
-        message = f"A reserved concurrency of 0 stops {_join_names(stopped)}."
+        message = f"A reserved concurrency of 0 stops {join_names(stopped, _MAX_LISTED_NAMES)}."
         fix = "Run `aws lambda delete-function-concurrency --function-name NAME`."
         yield Check("fail", "concurrency", message, fix)
     else:
@@ -89,10 +90,10 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
     if missing:
         # An ordinary deployment does not create a deleted resource again.
         fix = "Restore them with `make deploy ARGS=--revert-drift`."
-        yield Check("fail", "alarms", f"Deleted: {_join_names(missing)}.", fix)
+        yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
     if muted:
         fix = f"Enable their actions, and make them notify {topic}."
-        yield Check("fail", "alarms", f"These notify nobody: {_join_names(muted)}.", fix)
+        yield Check("fail", "alarms", f"These notify nobody: {join_names(muted, _MAX_LISTED_NAMES)}.", fix)
     if not (missing or muted):
         yield Check("ok", "alarms", f"{len(alarms)} notify the alarms topic.")
 
@@ -177,8 +178,3 @@ def _check_filters(
 def _describe_endpoint(subscription: Mapping[str, str]) -> str:
     """Omit the credentials and path of a URL, because a webhook's path is its secret."""
     return re.sub(r"^(https?://)(?:[^/]*@)?([^/?#]*).*", r"\1\2", subscription["Endpoint"])
-
-
-def _join_names(names: Sequence[str]) -> str:
-    more = len(names) - _MAX_LISTED_NAMES
-    return ", ".join(names[:_MAX_LISTED_NAMES]) + (f" and {more} more" if more > 0 else "")

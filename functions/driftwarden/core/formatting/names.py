@@ -1,6 +1,8 @@
-"""Formats untrusted names from the state bucket for use in messages."""
+"""Formats names, lists of names and counts for use in messages."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import StackRef
@@ -26,3 +28,18 @@ def format_stack_name(ref: StackRef) -> str:
 def format_s3_uri(bucket: str, key: str = "") -> str:
     """Format `s3://bucket/key` for display, or `s3://bucket` without a key."""
     return f"s3://{format_untrusted(bucket)}" + (f"/{format_untrusted(key, _MAX_KEY_LENGTH)}" if key else "")
+
+
+def join_names(names: Sequence[str], limit: int) -> str:
+    """Join the first `limit` names and count the rest: `a, b and 3 more`."""
+    return ", ".join(names[:limit]) + (f" and {len(names) - limit:,} more" if len(names) > limit else "")
+
+
+def truncate_list(texts: Sequence[str], limit: int) -> list[str]:
+    """Return the first `limit` texts, followed by `and 3 more` if there are others."""
+    return [*texts[:limit], f"and {len(texts) - limit:,} more"] if len(texts) > limit else list(texts)
+
+
+def format_count(number: int, noun: str) -> str:
+    """Format a count with its noun, such as `1 resource` or `2 resources`."""
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -26,7 +26,7 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
 from driftwarden.remediation.digest import compute_digest
-from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.location import ReportLocation
@@ -159,9 +159,8 @@ class AuditStore:
 
     def list_votes(self, plan_id: str, number: int) -> list[Decision]:
         """Return the individual approvals stored for a run, skipping malformed objects."""
-        stored = [self._bucket.get(key) for key in self._list_keys(keys.build_vote_prefix(plan_id, number))]
-        decisions = (_parse_decision(item[0]) for item in stored if item is not None)
-        return [item for item in decisions if item is not None]
+        vote_keys = self._list_keys(keys.build_vote_prefix(plan_id, number))
+        return [vote for vote, _ in map(self._load_decision, vote_keys) if vote]
 
     def get_decision_with_etag(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
         """Load a run's decision without failing on malformed content.
@@ -169,11 +168,14 @@ class AuditStore:
         Returns:
             `(decision, etag)`; `(None, etag)` if the object is malformed; `(None, "")` if it does not exist.
         """
-        key = keys.build_decision_key(plan_id, number)
-        stored = self._bucket.get(key)
-        if stored is None:
-            return None, ""
-        return _parse_decision(stored[0]), stored[1]
+        return self._load_decision(keys.build_decision_key(plan_id, number))
+
+    def _load_decision(self, key: str) -> tuple[Decision | None, str]:
+        body, etag = self._bucket.get(key) or (b"", "")
+        try:
+            return Decision.parse(body), etag
+        except InvalidObjectError:
+            return None, etag
 
     def replace_forged_decision(self, decision: Decision, forged_etag: str) -> None:
         """Overwrite a forged decision, provided that it still has the given ETag.
@@ -262,21 +264,9 @@ class AuditStore:
         return (entry["Key"] for entry in self._bucket.list_objects(prefix))
 
 
-def _parse_decision(body: bytes) -> Decision | None:
-    try:
-        return Decision.parse(body)
-    except InvalidObjectError:
-        return None
-
-
 def compute_decision_digest(decision: Decision) -> str:
     """Return the digest that Step Functions carries to detect tampering with the stored decision."""
     return compute_digest(decision.to_dict())
-
-
-def is_final(result: ResourceResult) -> bool:
-    """Return whether the resource's revert has finished, successfully or not."""
-    return result.status is not RevertStatus.STARTED
 
 
 def _build_key_for_result(result: ResourceResult) -> str:

@@ -164,20 +164,20 @@ class ExecutionVerifier:
             )
 
     def _list_entered_states(self, execution: str) -> list[EnteredState]:
+        paginator = self.clients.retrying_client("stepfunctions").get_paginator("get_execution_history")
+        try:
+            events = [
+                event for page in paginator.paginate(executionArn=execution) for event in page["events"]
+            ]
+        except (BotoCoreError, ClientError) as error:
+            raise _build_unavailable_error(execution, error) from error
         return [
             EnteredState(
                 name=details["name"], input=_parse_object(details.get("input")), entered_at=event["timestamp"]
             )
-            for event in self._get_history(execution)
+            for event in events
             if (details := event.get("stateEnteredEventDetails"))
         ]
-
-    def _get_history(self, execution: str) -> list[dict[str, Any]]:
-        paginator = self.clients.retrying_client("stepfunctions").get_paginator("get_execution_history")
-        try:
-            return [e for page in paginator.paginate(executionArn=execution) for e in page["events"]]
-        except (BotoCoreError, ClientError) as error:
-            raise _build_unavailable_error(execution, error) from error
 
     def _describe(self, execution: str) -> dict[str, Any] | None:
         try:

@@ -9,7 +9,7 @@ from datetime import datetime
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.remediation.approval.audit_store import AuditStore, is_final
+from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import Decision, PlanDocument, ResourceResult
 from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
 from driftwarden.remediation.approval.scope import build_selector, limit_plan, limit_scan
@@ -127,23 +127,13 @@ class PlanExecutor:
         tasks = [tasks_by_id[name] for name in current.order if name in tasks_by_id]
         for start in range(0, len(tasks), DEFAULT_CONCURRENCY):
             batch = tasks[start : start + DEFAULT_CONCURRENCY]
+            changes = {t.logical_id: [item.path for item in t.step.changes] for t in batch if t.step}
+            removals = {t.logical_id: [item.path for item in t.removal.items] for t in batch if t.removal}
             self.before_batch()
             reverter.revert(
                 current,
-                only=build_selector(
-                    {
-                        task.logical_id: [item.path for item in task.step.changes]
-                        for task in batch
-                        if task.step
-                    }
-                ),
-                removals=build_selector(
-                    {
-                        task.logical_id: [item.path for item in task.removal.items]
-                        for task in batch
-                        if task.removal
-                    }
-                ),
+                only=build_selector(changes),
+                removals=build_selector(removals),
                 before_write=lambda logical_id: record.record_start(tasks_by_id[logical_id]),
                 on_result=lambda result: record.record_finish(tasks_by_id[result.logical_id], result),
             )
@@ -263,4 +253,4 @@ class _ResultRecorder:
 
 
 def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:
-    return name in previous_results and is_final(previous_results[name])
+    return name in previous_results and previous_results[name].status is not RevertStatus.STARTED

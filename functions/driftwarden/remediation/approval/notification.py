@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
@@ -31,7 +32,6 @@ from driftwarden.remediation.approval.notification_fields import (
     build_result_entry,
     build_stack_fields,
     count_omitted,
-    format_count,
     truncate_optional,
 )
 from driftwarden.remediation.approval.notification_size import build_largest_fitting, fits_in_message

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import summarize_change
+from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH, ResourceResult
@@ -85,7 +86,8 @@ def _list_unchanged(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
         "leftAlone": () if has_removals else step.left_alone,
         "kept": step.kept,
     }
-    return {"stays": {name: _truncate_list(texts) for name, texts in lists.items()}}
+    shortened = {name: [shorten(text, MAX_NAME_LENGTH) for text in texts] for name, texts in lists.items()}
+    return {"stays": {name: truncate_list(texts, _MAX_ITEMS) for name, texts in shortened.items()}}
 
 
 def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str, Any]:
@@ -154,11 +156,6 @@ def _build_change_fields(item: PlanItem) -> dict[str, Any]:
     return summarize_change(item.path or "(the resource)", sides, max_elements=_MAX_ITEMS)
 
 
-def _truncate_list(texts: Sequence[str]) -> list[str]:
-    shown = [shorten(text, MAX_NAME_LENGTH) for text in texts[:_MAX_ITEMS]]
-    return [*shown, f"and {len(texts) - _MAX_ITEMS:,} more"] if len(texts) > _MAX_ITEMS else shown
-
-
 def truncate_optional(text: str | None) -> str | None:
     """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
     return None if text is None else shorten(text, MAX_NAME_LENGTH)
@@ -167,8 +164,3 @@ def truncate_optional(text: str | None) -> str | None:
 def count_omitted(limit: int, **totals: int) -> dict[str, int]:
     """Return the number of items beyond `limit` for each list that exceeds it."""
     return {name: total - limit for name, total in totals.items() if total > limit}
-
-
-def format_count(number: int, noun: str) -> str:
-    """Format a count with its noun, such as `1 resource` or `2 resources`."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"

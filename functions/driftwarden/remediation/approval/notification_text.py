@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
+from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.remediation.approval.notification_fields import build_nested_input, format_count
+from driftwarden.remediation.approval.notification_fields import build_nested_input
 from driftwarden.remediation.remaining import RemainingDrift
 from driftwarden.reports.display import format_id
 
@@ -104,9 +105,8 @@ def render_cause(outcome: dict[str, Any], uri: str) -> str:
     if outcome["error"]:
         problems.append(outcome["error"])
     problems += sorted({step for entry in outcome["results"] for step in entry.get("followUps", ())})
-    shown = [shorten(text, 600) for text in problems[:_MAX_CAUSES]]
-    more = [f"and {len(problems) - _MAX_CAUSES:,} more"] if len(problems) > _MAX_CAUSES else []
-    summary = "; ".join([*shown, *more]) or "All approved changes were reverted and verified"
+    shown = [shorten(text, 600) for text in truncate_list(problems, _MAX_CAUSES)]
+    summary = "; ".join(shown) or "All approved changes were reverted and verified"
     if remaining := (outcome["verification"] or {}).get("stillDrifted"):
         worst = RemainingDrift.model_validate(remaining[0])
         summary += f". {len(remaining):,} still drifted, most severe: {worst.description}"
@@ -117,9 +117,8 @@ def render_cause(outcome: dict[str, Any], uri: str) -> str:
 
 def render_nested_advice(names: list[str], parent: StackId) -> str:
     """Render one line with the `revert` inputs for nested stacks that need their own request."""
-    inputs = [json.dumps(build_nested_input(name, parent)) for name in names[:_MAX_NESTED_INPUTS]]
-    more = f" and {len(names) - len(inputs):,} more" if len(names) > len(inputs) else ""
-    return f"{_NESTED_ADVICE} {' '.join(inputs)}{more}"
+    inputs = [json.dumps(build_nested_input(name, parent)) for name in names]
+    return " ".join([_NESTED_ADVICE, *truncate_list(inputs, _MAX_NESTED_INPUTS)])
 
 
 def render_waiting_text(payload: dict[str, Any]) -> str:

@@ -130,7 +130,7 @@ class RevertibleStack:
         Raises:
             LockHeld: A deployment or an earlier revert attempt holds the lock.
         """
-        with self._create_locking_store(self._get_clients()).lock(self.ref, LockOperation.REVERT):
+        with self._create_locking_store(self._get_clients()).control.lock(self.ref, LockOperation.REVERT):
             pass
 
     def _get_clients(self) -> Clients:

@@ -49,6 +49,7 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
     account, observed_at, identifiers = scan.account, scan.finished_at, scan.get_identifiers(finding)
     partition = get_partition(scan.region)
     product = f"arn:{partition}:securityhub:{scan.region}:{account}:product/{account}/default"
+    actor = shorten(format_actor(finding), _MAX_NAME_LENGTH)
     first_seen = finding.status.first_seen if finding.status else observed_at
     return {
         "SchemaVersion": "2018-10-08",
@@ -78,11 +79,7 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
             "driftwarden/path": shorten(format_path(finding.path), _MAX_NAME_LENGTH) or "(the resource)",
             "driftwarden/rule": finding.severity.rule,
             "driftwarden/controls": " ".join(finding.severity.controls) or "none",
-            **(
-                {"driftwarden/changedBy": shorten(format_actor(finding), _MAX_NAME_LENGTH)}
-                if format_actor(finding)
-                else {}
-            ),
+            **({"driftwarden/changedBy": actor} if actor else {}),
         },
         "Resources": [
             {

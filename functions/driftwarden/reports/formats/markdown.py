@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import Final
 
 from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
@@ -63,9 +64,9 @@ def render(scans: Sequence[ScanReport]) -> bytes:
 
 
 def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
-    stacks = f"{len(scans):,} stack{'' if len(scans) == 1 else 's'}"
+    stacks = format_count(len(scans), "stack")
     if finding_count:
-        return f"{finding_count:,} finding{'' if finding_count == 1 else 's'} in {stacks}"
+        return f"{format_count(finding_count, 'finding')} in {stacks}"
     partly = any(r.cause or r.gaps or r.outcome is Outcome.NOT_SUPPORTED for s in scans for r in s.resources)
     return f"no drift in {'the compared resources of ' if partly else ''}{stacks}"
 

@@ -127,27 +127,23 @@ def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
 
 def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
     # As results, GitHub would show these as open alerts: it ignores `suppressions`.
-    for finding in sort_findings(scan.findings, suppressed=True):
-        yield _build_notification(f"{scan.stack} ({scan.region}): {format_suppressed(finding)}") | {
-            "level": "note"
-        }
-    for resource in scan.resources:
-        for gap in list_quiet_gaps(resource) if resource.gaps else ():
-            text = f"{scan.stack} ({scan.region}): not compared: {format_gap(resource, gap)}"
-            yield _build_notification(text) | {"level": "note"}
-    for entry in scan.uncompared:
-        yield _build_notification(
-            f"{scan.stack} ({scan.region}): {entry.logical_id} ({entry.resource_type}) was not fully "
-            f"compared: {entry.cause}"
-        )
-    yield from (
-        _build_notification(f"{scan.stack} ({scan.region}): {text}")
-        for text in list_warnings(scan.warnings, scan.resources) + list_unsupported(scan.resources)
+    notes = list(map(format_suppressed, sort_findings(scan.findings, suppressed=True)))
+    notes += (
+        f"not compared: {format_gap(resource, gap)}"
+        for resource in scan.resources
+        if resource.gaps
+        for gap in list_quiet_gaps(resource)
     )
+    warnings = [
+        f"{r.logical_id} ({r.resource_type}) was not fully compared: {r.cause}" for r in scan.uncompared
+    ]
+    warnings += list_warnings(scan.warnings, scan.resources) + list_unsupported(scan.resources)
+    for level, texts in (("note", notes), ("warning", warnings)):
+        yield from (_build_notification(f"{scan.stack} ({scan.region}): {text}", level) for text in texts)
 
 
-def _build_notification(text: str) -> dict[str, Any]:
-    return {"level": "warning", "message": _build_message(text)}
+def _build_notification(text: str, level: str = "warning") -> dict[str, Any]:
+    return {"level": level, "message": _build_message(text)}
 
 
 def _build_message(text: str) -> dict[str, str]:

@@ -14,7 +14,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.regions import list_enabled_regions
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.errors import StateError, ValueUnavailable
-from driftwarden.core.formatting.names import format_untrusted
+from driftwarden.core.formatting.names import format_untrusted, truncate_list
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.bucket import StateBucket
@@ -186,6 +186,5 @@ def _format_failures(failures: dict[str, str]) -> str:
     first, *others = map(format_untrusted, failures)
     reason = next(iter(failures.values()))
     text = reason if first in reason else f"{first}: {reason}"
-    if len(others) > _MAX_NAMED_FAILURES:
-        others[_MAX_NAMED_FAILURES:] = [f"and {len(others) - _MAX_NAMED_FAILURES:,} more"]
+    others = truncate_list(others, _MAX_NAMED_FAILURES)
     return f"{text} Also unreadable: {', '.join(others)}." if others else text
