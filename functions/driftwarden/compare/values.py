@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any
 
 from driftwarden.compare import name_rules
-from driftwarden.compare.canonical import arns, dns, graphql, scalars, text
+from driftwarden.compare.canonical import arns, graphql, scalars, text
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import (
     PolicyContext,
@@ -34,7 +34,7 @@ from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 
 SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
     ComparisonKind.CASELESS: str.lower,
-    ComparisonKind.DNS_NAME: dns.normalize_dns_name,
+    ComparisonKind.DNS_NAME: text.normalize_dns_name,
     ComparisonKind.UNITS: text.normalize_task_size,
     ComparisonKind.ASSIGNMENTS: text.sort_assignments,
     ComparisonKind.URL: text.strip_https_prefix,

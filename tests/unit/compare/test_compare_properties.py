@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.canonical.arns import normalize_hosted_zone_id, normalize_log_group_arn
-from driftwarden.compare.canonical.dns import normalize_dns_name
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import normalize_policy
 from driftwarden.compare.canonical.text import (
+    normalize_dns_name,
     normalize_pem,
     normalize_schedule,
     normalize_task_size,

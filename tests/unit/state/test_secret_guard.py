@@ -214,7 +214,7 @@ def test_aliases_of_protected_property_are_protected() -> None:
 
 def test_only_known_modules_write_into_the_state_bucket() -> None:
     """Any new write path needs its own check that it stores no secret."""
-    writing = re.compile(r"bucket\.(?:create|replace)\(|\.put_object\(")
+    writing = re.compile(r"bucket\.put\(|\.put_object\(")
     users = {
         str(module.relative_to(PACKAGE_ROOT))
         for package in ("state", "remediation", "secrets", "scan/read", "compare")

@@ -11,6 +11,7 @@ MASK = re.compile(r"\*{4,}")
 QUESTION_MARKS, NON_ASCII = re.compile(r"\?{3,}"), re.compile(r"[^\x00-\x7f]+")
 RATE = re.compile(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
 ISO = re.compile(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
+OCTAL = re.compile(r"\\([0-3][0-7]{2})")
 MINUTES = {"minute": 1, "hour": 60, "day": 1440}
 
 
@@ -91,3 +92,11 @@ def has_lost_non_ascii(declared: str, live: str) -> bool:
         and QUESTION_MARKS.fullmatch(declared) is not None
         and NON_ASCII.fullmatch(live) is not None
     )
+
+
+def normalize_dns_name(text: str) -> str:
+    r"""Normalize case, trailing dots and octal escapes: `\052.Example.org.` -> `*.example.org`.
+
+    See the Route 53 API reference, "DNS domain name format".
+    """
+    return OCTAL.sub(lambda match: chr(int(match.group(1), 8)), text).rstrip(".").lower()

@@ -19,7 +19,7 @@ from driftwarden.compare.elements import (
     has_elements,
     replace_element,
 )
-from driftwarden.compare.rules import get_root_context, get_type_rules
+from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState, StateOrigin
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
@@ -30,7 +30,6 @@ from driftwarden.scan.snapshots.capture import drop_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import ValueEncoder
 from driftwarden.scan.snapshots.open_findings import exclude_open_finding, restore_open_elements
-from driftwarden.scan.snapshots.parts import iter_parts
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration
@@ -47,7 +46,7 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
     parts = (
         part
         for name in declarations
-        for part in iter_parts(root.get_child(name), mask_declaration(record, name))
+        for part in _iter_parts(root.get_child(name), mask_declaration(record, name))
     )
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
     captured = {n: v for n, v in (record.observed or {}).items() if n in declarations or n not in aliases}
@@ -312,3 +311,22 @@ class DeploymentChange:
         if isinstance(value, list) and isinstance(captured, list):
             return [item for item in value if item in captured]
         return captured
+
+
+def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[Path, Any]]:
+    """Yield the path and content of each part. The path of a list element ends with its key.
+
+    A part is what a deploy can change independently: a map entry, a keyed list element, or the plain fields
+    of one object. Those fields form one part because services derive defaults from neighbouring fields, such
+    as a log level from the log format.
+    """
+    entries = index_entries(declared)
+    if not entries:
+        return
+    if isinstance(declared, Mapping) and prop.shape.properties:
+        yield prop.path, {name: None if index_entries(value) else value for name, value in entries.items()}
+        for name, value in entries.items():
+            yield from _iter_parts(prop.get_child(name), value)
+    else:
+        yield prop.path, None
+        yield from (((*prop.path, key), value) for key, value in entries.items())

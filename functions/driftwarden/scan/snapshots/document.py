@@ -24,7 +24,7 @@ class DeploymentSnapshot(ExtensibleModel):
         identity: Digest of the physical id and the create-only properties. It changes on replacement.
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
         declarations: Digest of each declared top-level property.
-        parts: Digest of each of their parts (see `parts.py`), by the digest of its path.
+        parts: Digest of each of their parts (see `deployments.py`), by the digest of its path.
         observed: The capture: the trusted undeclared values after the deploy (see `capture.py`).
         captured_by: `cdkd` if the state has a capture, or else `scanner`. Empty up to version 0.2.0.
         schema_date: The date of the bundled schemas when the capture was taken.
