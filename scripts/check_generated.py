@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from driftwarden.cli import type_facts
 from driftwarden.compare.severity import access_levels
 from driftwarden.fleet import report as fleet_report
 from driftwarden.notifications.sinks import eventbridge
@@ -33,6 +32,7 @@ def main() -> int:
     if not generate_iam_access_levels.is_up_to_date():
         stale.append(f"{access_levels.TABLE}: run `make schemas`")
     for path, text in (
+        (generate_type_reference.TARGET, generate_type_reference.render_page()),
         (generate_rule_reference.TARGET, generate_rule_reference.render_page()),
         (generate_config_reference.TARGET, generate_config_reference.render_page()),
         (generate_config_reference.NAMES_TARGET, generate_config_reference.render_deployment_settings()),
@@ -48,8 +48,6 @@ def main() -> int:
             stale.append(f"{path}: run `make schemas`")
     if generate_iam_arns.render_document() != generate_iam_arns.TARGET.read_text(encoding="utf-8"):
         stale.append(f"{generate_iam_arns.TARGET}: run `make schemas`")
-    if type_facts.render_types_page() != generate_type_reference.TARGET.read_text(encoding="utf-8"):
-        stale.append(f"{generate_type_reference.TARGET}: run `make schemas`")
     for line in stale:
         sys.stderr.write(f"out of date: {line}\n")
     return 1 if stale else 0

@@ -35,7 +35,7 @@ class CommonSettings(ReadGrants, SourceSettings):
     security_hub: bool = False
     """Import findings into Security Hub CSPM, in the stack's own account and region."""
     event_bus: EventBus | None = None
-    """Name or ARN of the event bus that receives new, changed and resolved findings."""
+    """Name or ARN of the event bus that receives an event for each change of a finding."""
     chat: bool = False
     """Also publish alerts to the chat topic."""
     revert: bool = False

@@ -69,7 +69,7 @@ class DeploymentDefaults(CommonSettings):
     approvers: list[CallerPattern] = []
     """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
     approvals: int = Field(default=1, ge=1, le=10)
-    """Number of people who must approve the same selection."""
+    """Number of people who must approve a plan."""
     approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
     """ARN patterns by group name. At least one member of each group must approve."""
     personal_identities: list[CallerPattern] = []

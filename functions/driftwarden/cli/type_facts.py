@@ -13,7 +13,7 @@ from driftwarden.remediation.permissions import (
     list_write_actions,
 )
 from driftwarden.remediation.update import list_write_operations
-from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration, list_types
+from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.types import Prop, ResourceType
@@ -89,20 +89,3 @@ def _get_unread_reason(prop: Prop) -> str:
     if prop.unreadable_reason or prop.response_path is not None:
         return prop.unreadable_reason
     return f"compared as {prop.alternate}" if prop.alternate else ""
-
-
-_PAGE_HEADER: Final = """# Resource types
-
-Generated from the registry by `make schemas`; `driftwarden types [TYPE...]` prints the same. Types that
-are not listed are read and reverted through Cloud Control, which needs `cloudformation:GetResource` and
-`cloudformation:UpdateResource`, and what the type's own handlers call.
-"""
-
-
-def render_types_page() -> str:
-    """Render all registered types as a Markdown page."""
-    blocks = [_PAGE_HEADER]
-    for spec in list_types():
-        lines = (f"- {line}" for line in format_type_support(spec.name))
-        blocks.append("\n".join([f"## {spec.name}", "", *lines, ""]))
-    return "\n".join(blocks)

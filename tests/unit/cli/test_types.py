@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
-from driftwarden.cli.type_facts import list_unread_properties, render_types_page
+from driftwarden.cli.type_facts import list_unread_properties
 from driftwarden.resources.registry import list_types
+from scripts import generate_type_reference
 from tests.unit.cli.conftest import CliRunner
 
 
@@ -53,8 +52,6 @@ def test_read_and_unread_properties_are_disjoint() -> None:
         assert not (set(spec.readable_properties) - unreadable) & unread.keys(), spec.name
 
 
-def test_the_page_of_types_lists_every_declared_type() -> None:
-    written = (Path(__file__).parents[3] / "docs" / "resource-types.md").read_text(encoding="utf-8")
-    headings = [line.removeprefix("## ") for line in written.splitlines() if line.startswith("## ")]
-    assert headings == [spec.name for spec in list_types()]
-    assert render_types_page().startswith(written.partition("##")[0])
+def test_reference_lists_every_type_with_a_reader() -> None:
+    lines = generate_type_reference.TARGET.read_text(encoding="utf-8").splitlines()
+    assert {f"## {spec.name}" for spec in list_types() if spec.has_reader} <= set(lines)
