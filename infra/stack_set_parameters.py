@@ -13,7 +13,7 @@ from driftwarden.scan.attribution.events import get_event_region
 from infra.config.layout import is_whole_organization, list_stack_set_targets
 from infra.config.models import DeploymentConfig, ScheduledFleet
 
-_GUIDE: Final = "See docs/deployment.md#an-organization."
+_GUIDE: Final = "See docs/fleet.md#set-up-the-stack-sets."
 
 
 def resolve_parameters(clients: Clients, config: DeploymentConfig) -> dict[str, str]:
