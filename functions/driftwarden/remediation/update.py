@@ -157,6 +157,10 @@ class UpdateContext:
         """Return the desired value at a dotted path, or ABSENT."""
         return get_path(self.desired, path)
 
+    def get_values(self, name: str, empty: Any = None) -> tuple[Any, Any]:
+        """Return the desired and live value of a top-level property, with `empty` for a falsy one."""
+        return self.desired.get(name) or empty, self.live.get(name) or empty
+
     def is_unset(self, path: str) -> bool:
         """Return whether the baseline leaves a dotted path unconfigured."""
         return is_unset(self.get_desired(path))

@@ -156,7 +156,7 @@ def _get_identifier(entry: Mapping[str, Any]) -> Any:
 
 def _update_webhook(update: ResourceUpdate) -> None:
     """Create, update or delete the webhook, which UpdateProject does not manage."""
-    desired, live = (properties.get("Triggers") or {} for properties in (update.desired, update.live))
+    desired, live = update.get_values("Triggers", {})
     id_params = update.fill({"projectName": "{id}"})
     if not desired.get("Webhook"):
         update.call("DeleteWebhook", id_params, already_applied_codes=("ResourceNotFoundException",))

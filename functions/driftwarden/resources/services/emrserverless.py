@@ -6,21 +6,17 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType
 
+_QUANTITY = Prop(kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION)
+
 APPLICATION = ResourceType(
     name="AWS::EMRServerless::Application",
     properties={
-        "InitialCapacity.*.Value.WorkerConfiguration.Cpu": Prop(
-            kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION
-        ),
-        "InitialCapacity.*.Value.WorkerConfiguration.Disk": Prop(
-            kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION
-        ),
-        "InitialCapacity.*.Value.WorkerConfiguration.Memory": Prop(
-            kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION
-        ),
-        "MaximumCapacity.Cpu": Prop(kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION),
-        "MaximumCapacity.Disk": Prop(kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION),
-        "MaximumCapacity.Memory": Prop(kind=ComparisonKind.UNITS, evidence=SCHEMA_DESCRIPTION),
+        "InitialCapacity.*.Value.WorkerConfiguration.Cpu": _QUANTITY,
+        "InitialCapacity.*.Value.WorkerConfiguration.Disk": _QUANTITY,
+        "InitialCapacity.*.Value.WorkerConfiguration.Memory": _QUANTITY,
+        "MaximumCapacity.Cpu": _QUANTITY,
+        "MaximumCapacity.Disk": _QUANTITY,
+        "MaximumCapacity.Memory": _QUANTITY,
         "Type": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
     },
 )

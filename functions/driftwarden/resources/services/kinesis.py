@@ -55,7 +55,7 @@ def _read_encryption(context: ResourceRead) -> dict[str, Any]:
 
 def _set_encryption(update: ResourceUpdate) -> None:
     """Start or stop encryption. Starting it again changes the key."""
-    desired, live = (properties.get("StreamEncryption") or {} for properties in (update.desired, update.live))
+    desired, live = update.get_values("StreamEncryption", {})
     encryption = desired if desired.get("EncryptionType", "NONE") != "NONE" else live
     request = {
         **update.fill(_BY_NAME),
@@ -106,10 +106,7 @@ def _resolve_metrics(value: ControlledValue) -> Any:
 
 def _set_metrics(update: ResourceUpdate) -> None:
     """Enable and disable metrics by name, because disabling `ALL` would include those to keep."""
-    desired, live = (
-        _expand_metrics(properties.get("DesiredShardLevelMetrics"))
-        for properties in (update.desired, update.live)
-    )
+    desired, live = map(_expand_metrics, update.get_values("DesiredShardLevelMetrics"))
     for verb, names in (("Enable", desired - live), ("Disable", live - desired)):
         if names:
             request = {**update.fill(_BY_NAME), "ShardLevelMetrics": sorted(names)}

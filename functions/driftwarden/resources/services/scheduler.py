@@ -16,7 +16,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 
 _DEFAULT_GROUP = "default"
 
@@ -47,10 +47,6 @@ def _build_update_params(context: ResourceRead) -> Any:
     return schedule if after is ABSENT else {**schedule, "ActionAfterCompletion": after}
 
 
-def _is_emptied(desired: Any, live: Any) -> bool:
-    return desired is ABSENT or not desired
-
-
 def _has_started(schedule: Properties) -> bool:
     start = iso_time(schedule.get("StartDate"))
     return isinstance(start, str) and start < iso_time(datetime.now(UTC))
@@ -69,7 +65,7 @@ SCHEDULE = ResourceType(
         "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "FlexibleTimeWindow": Prop(
-            write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", _is_emptied)
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", becomes_empty)
         ),
         "GroupName": Prop(read=_read_group),
         "KmsKeyArn": Prop(
@@ -77,7 +73,7 @@ SCHEDULE = ResourceType(
         ),
         "Name": Prop(),
         "ScheduleExpression": Prop(
-            write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", _is_emptied)
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", becomes_empty)
         ),
         "ScheduleExpressionTimezone": Prop(write=_SCHEDULE),
         "StartDate": Prop(iso_time, write=_SCHEDULE),
@@ -91,7 +87,7 @@ SCHEDULE = ResourceType(
             evidence="Terraform's aws_scheduler_schedule: state",
         ),
         "Target": Prop(
-            _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", _is_emptied)
+            _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", becomes_empty)
         ),
         "Target.EcsParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"

@@ -21,9 +21,7 @@ from driftwarden.resources.spec.warnings import RevertWarning
 
 
 def _check_replica_keys_unchanged(update: ResourceUpdate) -> None:
-    live, desired = (
-        _get_keys_by_region(properties.get("ReplicaRegions")) for properties in (update.live, update.desired)
-    )
+    desired, live = map(_get_keys_by_region, update.get_values("ReplicaRegions"))
     if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
         raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")
 

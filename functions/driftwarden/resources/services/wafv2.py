@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Mapping
@@ -27,6 +25,7 @@ from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 _StatementConverter = Callable[[Mapping[str, Any], Any], Any]
 
 _NESTED_STATEMENT_FIELDS: Final = ("Statement", "ScopeDownStatement")
+_NEVER_DEFAULTED: Final = Prop(never_defaulted=True, evidence=SCHEMA_DESCRIPTION)
 _ARN: Final = rename_fields({"ARN": "Arn"})
 
 
@@ -49,9 +48,7 @@ def _read_rules(context: ResourceRead) -> list[dict[str, Any]]:
     return [
         {
             **rule,
-            "Statement": _convert_statement(
-                rule["Statement"], _get_field(_get_item(declared, index), "Statement")
-            ),
+            "Statement": _convert_statement(rule["Statement"], get_path(declared, f"{index}.Statement")),
         }
         if "Statement" in rule
         else rule
@@ -64,7 +61,7 @@ def _convert_statement(statement: Mapping[str, Any], declared: Any) -> dict[str,
     result = {}
     for kind, body in statement.items():
         convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
-        result[kind] = convert(body, _get_field(declared, kind)) if isinstance(body, Mapping) else body
+        result[kind] = convert(body, get_path(declared, kind)) if isinstance(body, Mapping) else body
     return result
 
 
@@ -72,11 +69,10 @@ def _convert_nested(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
     result = dict(body)
     for name in _NESTED_STATEMENT_FIELDS:
         if name in result:
-            result[name] = _convert_statement(result[name], _get_field(declared, name))
+            result[name] = _convert_statement(result[name], get_path(declared, name))
     if "Statements" in result:
-        declared_statements = _get_field(declared, "Statements")
         result["Statements"] = [
-            _convert_statement(s, _get_item(declared_statements, i))
+            _convert_statement(s, get_path(declared, f"Statements.{i}"))
             for i, s in enumerate(result["Statements"])
         ]
     return result
@@ -94,7 +90,7 @@ def _convert_byte_match(body: Mapping[str, Any], declared: Any) -> dict[str, Any
 
 
 def _convert_search_string(data: bytes, declared: Any) -> dict[str, str]:
-    encoded, plain = _get_field(declared, "SearchStringBase64"), _get_field(declared, "SearchString")
+    encoded, plain = get_path(declared, "SearchStringBase64"), get_path(declared, "SearchString")
     if isinstance(encoded, str):
         return {"SearchStringBase64": encoded if _decode_base64(encoded) == data else _encode_base64(data)}
     if isinstance(plain, str) and plain.encode() == data:
@@ -112,16 +108,8 @@ def _encode_base64(data: bytes) -> str:
 def _decode_base64(text: str) -> bytes | None:
     try:
         return b64decode(text)
-    except (binascii.Error, ValueError):
+    except ValueError:
         return None
-
-
-def _get_field(value: Any, name: str) -> Any:
-    return value.get(name) if isinstance(value, Mapping) else None
-
-
-def _get_item(values: Any, index: int) -> Any:
-    return values[index] if isinstance(values, list) and index < len(values) else None
 
 
 _CONVERTERS: Final[Mapping[str, _StatementConverter]] = {
@@ -179,7 +167,7 @@ def _choose_search_strings(model: Model, stored: Properties) -> None:
     for match in find_objects(model, "ByteMatchStatement"):
         text, encoded = match.get("SearchString"), match.get("SearchStringBase64")
         if text is not None and encoded is not None:
-            is_outdated = encoded in returned and base64.b64decode(encoded).decode(errors="replace") != text
+            is_outdated = encoded in returned and b64decode(encoded).decode(errors="replace") != text
             del match["SearchStringBase64" if is_outdated else "SearchString"]
 
 
@@ -224,19 +212,11 @@ WEB_ACL = ResourceType(
             evidence="Rule reference; AWS Shield Advanced, automatic application layer DDoS mitigation",
         ),
         "Rules.*.Statement.ManagedRuleGroupStatement.ExcludedRules": _EXCLUDED,
-        "Rules.*.Statement.ManagedRuleGroupStatement.RuleActionOverrides": Prop(
-            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
-        ),
-        "Rules.*.Statement.ManagedRuleGroupStatement.ScopeDownStatement": Prop(
-            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
-        ),
-        "Rules.*.Statement.RateBasedStatement.ScopeDownStatement": Prop(
-            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
-        ),
+        "Rules.*.Statement.ManagedRuleGroupStatement.RuleActionOverrides": _NEVER_DEFAULTED,
+        "Rules.*.Statement.ManagedRuleGroupStatement.ScopeDownStatement": _NEVER_DEFAULTED,
+        "Rules.*.Statement.RateBasedStatement.ScopeDownStatement": _NEVER_DEFAULTED,
         "Rules.*.Statement.RuleGroupReferenceStatement.ExcludedRules": _EXCLUDED,
-        "Rules.*.Statement.RuleGroupReferenceStatement.RuleActionOverrides": Prop(
-            never_defaulted=True, evidence=SCHEMA_DESCRIPTION
-        ),
+        "Rules.*.Statement.RuleGroupReferenceStatement.RuleActionOverrides": _NEVER_DEFAULTED,
         "Scope": Prop(read=_get_scope),
         "Tags": Prop(tag_list, response_path="tags"),
         "TokenDomains": Prop(empty=[]),

@@ -11,8 +11,8 @@ from typing import Any, Protocol
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 
 
-class ResourceRead(Protocol):
-    """Context for reading one resource: its state entry, the responses so far, and API access."""
+class _ResourceContext(Protocol):
+    """What reads and updates know about their resource."""
 
     @property
     def id(self) -> str: ...
@@ -30,18 +30,22 @@ class ResourceRead(Protocol):
     @property
     def record(self) -> ResourceState: ...
 
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path such as `main.Arn` or `props.Name`, or `default`."""
+
+    def fill(self, template: Any) -> Any:
+        """Replace the placeholders in a request template. Return ABSENT if one has no value."""
+
+
+class ResourceRead(_ResourceContext, Protocol):
+    """Context for reading one resource: its state entry, the responses so far, and API access."""
+
     @property
     def properties(self) -> Properties:
         """The template properties."""
 
     @property
     def siblings(self) -> Mapping[str, ResourceState]: ...
-
-    def get(self, path: str, default: Any = ABSENT) -> Any:
-        """Return the value at a dotted path such as `main.Arn` or `props.Name`, or `default`."""
-
-    def fill(self, template: Any) -> Any:
-        """Replace the placeholders in a request template. Return ABSENT if one has no value."""
 
     def call(
         self,
@@ -55,26 +59,12 @@ class ResourceRead(Protocol):
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
 
-class ResourceUpdate(Protocol):
+class ResourceUpdate(_ResourceContext, Protocol):
     """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests.
 
     Planning runs the same functions as a dry run, in which `call` sends nothing and `poll` returns False.
+    `get` and `fill` use the responses of the preceding read.
     """
-
-    @property
-    def id(self) -> str: ...
-
-    @property
-    def parts(self) -> list[str]: ...
-
-    @property
-    def region(self) -> str: ...
-
-    @property
-    def account(self) -> str: ...
-
-    @property
-    def record(self) -> ResourceState: ...
 
     @property
     def read_context(self) -> ResourceRead: ...
@@ -93,11 +83,11 @@ class ResourceUpdate(Protocol):
     def warnings(self) -> list[str]:
         """What the requests do besides reverting. A writer appends `Property: text` for the plan to show."""
 
-    def get(self, path: str, default: Any = ABSENT) -> Any:
-        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
-
     def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
+
+    def get_values(self, name: str, empty: Any = None) -> tuple[Any, Any]:
+        """Return the desired and live value of a top-level property, with `empty` for a falsy one."""
 
     def is_unset(self, path: str) -> bool:
         """Return whether the baseline leaves a dotted path unconfigured."""
@@ -121,9 +111,6 @@ class ResourceUpdate(Protocol):
 
     def build_patch(self, stored: Properties) -> Sequence[Mapping[str, Any]]:
         """Return the Cloud Control patch for the model `stored`, or raise UpdateNotSupported."""
-
-    def fill(self, template: Any) -> Any:
-        """Replace the placeholders in a request template."""
 
     def call_read(
         self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()

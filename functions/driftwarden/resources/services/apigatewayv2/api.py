@@ -118,7 +118,7 @@ API = ParentType(
 
 def _reset_routes(update: ResourceUpdate) -> None:
     """Delete all settings of routes with extra settings; the API cannot remove just one."""
-    desired, live = (properties.get("RouteSettings") or {} for properties in (update.desired, update.live))
+    desired, live = update.get_values("RouteSettings", {})
     for route, settings in sorted(live.items()):
         if settings.keys() - desired.get(route, {}).keys():
             update.call(

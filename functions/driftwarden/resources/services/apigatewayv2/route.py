@@ -47,9 +47,7 @@ def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[
 
 def _delete_extra_parameters(update: ResourceUpdate) -> None:
     """Delete extra parameters explicitly, because UpdateRoute keeps omitted ones."""
-    desired, live = (
-        properties.get("RequestParameters") or {} for properties in (update.desired, update.live)
-    )
+    desired, live = update.get_values("RequestParameters", {})
     for key in sorted(live.keys() - desired.keys()):
         parameter = {**update.fill(_ID_PARAMS), "RequestParameterKey": key}
         update.call("DeleteRouteRequestParameter", parameter, already_applied_codes=NOT_FOUND_CODES)
@@ -117,6 +115,13 @@ ROUTE = ResourceType(
 
 _AUTHORIZER = Write("UpdateAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"})
 
+
+def _build_authorizer_prop(authorizer_type: str, name: str, empty: Any = ABSENT) -> Prop:
+    """Build a property that only one type of authorizer has."""
+    read = read_only_if("AuthorizerType", authorizer_type, name, empty)
+    return Prop(read=read, write=_AUTHORIZER, serialize=as_is)
+
+
 AUTHORIZER = ResourceType(
     name="AWS::ApiGatewayV2::Authorizer",
     service="apigatewayv2",
@@ -124,21 +129,11 @@ AUTHORIZER = ResourceType(
     calls=(Call("GetAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"}),),
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
-        "AuthorizerCredentialsArn": Prop(
-            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerCredentialsArn"),
-            write=_AUTHORIZER,
-            serialize=as_is,
+        "AuthorizerCredentialsArn": _build_authorizer_prop("REQUEST", "AuthorizerCredentialsArn"),
+        "AuthorizerPayloadFormatVersion": _build_authorizer_prop(
+            "REQUEST", "AuthorizerPayloadFormatVersion", ""
         ),
-        "AuthorizerPayloadFormatVersion": Prop(
-            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerPayloadFormatVersion", ""),
-            write=_AUTHORIZER,
-            serialize=as_is,
-        ),
-        "AuthorizerResultTtlInSeconds": Prop(
-            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerResultTtlInSeconds"),
-            write=_AUTHORIZER,
-            serialize=as_is,
-        ),
+        "AuthorizerResultTtlInSeconds": _build_authorizer_prop("REQUEST", "AuthorizerResultTtlInSeconds"),
         "AuthorizerType": Prop(write=_AUTHORIZER),
         "AuthorizerUri": Prop(
             read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerUri", ""),

@@ -164,9 +164,7 @@ def _update_attachments(update: ResourceUpdate) -> None:
 
 def _update_metrics(update: ResourceUpdate) -> None:
     """Enable and disable metrics. An entry without `Metrics` means all metrics."""
-    desired, live = (
-        _flatten_metrics(properties.get("MetricsCollection")) for properties in (update.desired, update.live)
-    )
+    desired, live = map(_flatten_metrics, update.get_values("MetricsCollection"))
     group = {"AutoScalingGroupName": update.id}
     for granularity in sorted({granularity for granularity, _ in desired - live}):
         metrics = sorted(

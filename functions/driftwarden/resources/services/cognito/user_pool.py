@@ -73,7 +73,7 @@ def _check_factors(update: ResourceUpdate) -> None:
 
 def _removes_only_factors(update: ResourceUpdate) -> bool:
     """Match a revert that disables factors. That must come before their SMS or email settings are removed."""
-    desired, live = (set(properties.get("EnabledMfas") or ()) for properties in (update.desired, update.live))
+    desired, live = map(set, update.get_values("EnabledMfas", ()))
     return desired < live
 
 
@@ -185,13 +185,13 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
     return {**kept, **configured}
 
 
-_ID_PARAMS: Final = {"UserPoolId": "{id}"}
+_POOL_ID: Final = {"UserPoolId": "{id}"}
 _POOL = Write(
-    "UpdateUserPool", _ID_PARAMS, style="put", check=_check_factors, finalize_request=_finalize_pool_request
+    "UpdateUserPool", _POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
 )
 _MFA = Write(
     "SetUserPoolMfaConfig",
-    _ID_PARAMS,
+    _POOL_ID,
     style="bare",
     check=_check_factors,
     when=lambda update: not _removes_only_factors(update),
@@ -201,7 +201,6 @@ _REMOVE_FACTORS = replace(_MFA, when=_removes_only_factors)
 _MFA_WRITES = (_REMOVE_FACTORS, _MFA)
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
 
-_POOL_ID = {"UserPoolId": "{id}"}
 _POOL_ARNS = (build_arn_template("cognito-idp", "userpool/{id}"),)
 _TIMESTAMPS = ("CreationDate", "LastModifiedDate")
 _DESCRIBE_CLIENT = Call("DescribeUserPoolClient", _POOL_ID, result_path="UserPoolClient")

@@ -84,9 +84,7 @@ def _update_stream(update: ResourceUpdate) -> None:
 
 def _finalize_ttl_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the TTL request. Refuse an attribute change, which needs TTL disabled for an hour."""
-    desired, live = (
-        properties.get("TimeToLiveSpecification") or {} for properties in (update.desired, update.live)
-    )
+    desired, live = update.get_values("TimeToLiveSpecification", {})
     if changes_ttl_attribute(desired.get("AttributeName"), live.get("AttributeName")):
         raise UpdateNotSupported("changing the TTL attribute requires disabling TTL for an hour")
     attribute = desired.get("AttributeName") or live.get("AttributeName")

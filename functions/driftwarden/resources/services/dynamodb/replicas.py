@@ -34,9 +34,7 @@ _REPLICA_SETTINGS: Final = frozenset(
 
 def update_replicas(update: ResourceUpdate) -> None:
     """Check that every replica can be reverted, then update each in its own region."""
-    desired, live = (
-        _index_by_region(properties.get("Replicas")) for properties in (update.desired, update.live)
-    )
+    desired, live = map(_index_by_region, update.get_values("Replicas"))
     if desired.keys() != live.keys():
         raise UpdateNotSupported("replicas must be created or deleted by hand")
     differing = {region: _find_changed_keys(desired[region], live[region]) for region in desired}

@@ -86,9 +86,7 @@ def _read_warm_throughput(context: ResourceRead) -> Any:
 
 
 def _update_kinesis_destination(update: ResourceUpdate) -> None:
-    desired, live = (
-        properties.get("KinesisStreamSpecification") or {} for properties in (update.desired, update.live)
-    )
+    desired, live = update.get_values("KinesisStreamSpecification", {})
     changes.update_kinesis_destination(update, desired, live)
 
 

@@ -74,10 +74,7 @@ def _get_default_certificate(certificates: Any) -> Any:
 
 
 def _build_certificates(update: ResourceUpdate) -> Any:
-    desired, live = (
-        _get_default_certificate(properties.get("Certificates"))
-        for properties in (update.desired, update.live)
-    )
+    desired, live = map(_get_default_certificate, update.get_values("Certificates"))
     if desired is ABSENT:
         raise UpdateFailed("the baseline has no certificate for this HTTPS or TLS listener")
     return ABSENT if desired == live else [{"CertificateArn": desired}]
@@ -88,10 +85,7 @@ def _set_additional_certificates(update: ResourceUpdate) -> None:
         [c["CertificateArn"] for c in properties.get("Certificates") or () if c.get("CertificateArn")]
         for properties in (update.desired, update.live)
     )
-    default, live_default = (
-        _get_default_certificate(properties.get("Certificates"))
-        for properties in (update.desired, update.live)
-    )
+    default, live_default = map(_get_default_certificate, update.get_values("Certificates"))
     for operation, arns in (
         ("AddListenerCertificates", [arn for arn in desired if arn not in live and arn != default]),
         ("RemoveListenerCertificates", [arn for arn in live if arn not in desired and arn != live_default]),

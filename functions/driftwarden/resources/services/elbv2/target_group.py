@@ -59,10 +59,7 @@ def _check_targets_declared(update: ResourceUpdate) -> None:
 
 def _set_targets(update: ResourceUpdate) -> None:
     """Register missing targets, then deregister extra ones."""
-    desired, live = (
-        {_get_target_key(t): t for t in properties.get("Targets") or ()}
-        for properties in (update.desired, update.live)
-    )
+    desired, live = ({_get_target_key(t): t for t in targets} for targets in update.get_values("Targets", ()))
     changes = (
         ("RegisterTargets", [_serialize_target(t) for a, t in desired.items() if a not in live]),
         ("DeregisterTargets", [_serialize_target(t) for a, t in live.items() if a not in desired]),

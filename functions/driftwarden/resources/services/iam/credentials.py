@@ -17,7 +17,7 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 def _set_role(update: ResourceUpdate) -> None:
     """Replace the profile's single role, restoring the old one if adding the new one fails."""
-    desired, live = (list(properties.get("Roles") or []) for properties in (update.desired, update.live))
+    desired, live = map(list, update.get_values("Roles", []))
     new, old = (
         [role for role in roles if role not in excluded]
         for roles, excluded in ((desired, live), (live, desired))

@@ -21,6 +21,7 @@ from driftwarden.resources.spec.responses import (
 )
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import (
+    AnyWrite,
     Call,
     CustomWrite,
     ListWrite,
@@ -172,6 +173,23 @@ _DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVers
 _ROLES, _GROUPS, _USERS = (_build_attach_write(kind) for kind in ("Role", "Group", "User"))
 _TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
+
+def _build_principals_prop(kind: str, write: AnyWrite, *, evidence: str) -> Prop:
+    """Build the property that lists the groups, roles or users that a managed policy is attached to."""
+    return Prop(
+        pluck(f"{kind}Name"),
+        response_path=f"entities.Policy{kind}s",
+        kind=ComparisonKind.AT_LEAST,
+        write=write,
+        refuse=_ATTACHED_ELSEWHERE,
+        owned_by=build_attachment_finder(kind),
+        detachable=True,
+        element_key=get_element_name,
+        evidence=evidence,
+        never_defaulted=True,
+    )
+
+
 MANAGED_POLICY = ResourceType(
     name="AWS::IAM::ManagedPolicy",
     service="iam",
@@ -198,18 +216,7 @@ MANAGED_POLICY = ResourceType(
     update_read_calls=(Call("ListPolicyVersions"),),
     properties={
         "Description": Prop(empty=""),
-        "Groups": Prop(
-            pluck("GroupName"),
-            response_path="entities.PolicyGroups",
-            kind=ComparisonKind.AT_LEAST,
-            write=_GROUPS,
-            refuse=_ATTACHED_ELSEWHERE,
-            owned_by=build_attachment_finder("Group"),
-            detachable=True,
-            element_key=get_element_name,
-            evidence="ListEntitiesForPolicy reference",
-            never_defaulted=True,
-        ),
+        "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),
         "ManagedPolicyName": Prop(response_path="PolicyName"),
         "Path": Prop(default="/", evidence="CreatePolicy reference"),
         "PolicyDocument": Prop(
@@ -218,31 +225,9 @@ MANAGED_POLICY = ResourceType(
             write=_DOCUMENT,
             warn="the permissions of all attached principals change",
         ),
-        "Roles": Prop(
-            pluck("RoleName"),
-            response_path="entities.PolicyRoles",
-            kind=ComparisonKind.AT_LEAST,
-            write=_ROLES,
-            refuse=_ATTACHED_ELSEWHERE,
-            owned_by=build_attachment_finder("Role"),
-            detachable=True,
-            element_key=get_element_name,
-            evidence=RECORDED,
-            never_defaulted=True,
-        ),
+        "Roles": _build_principals_prop("Role", _ROLES, evidence=RECORDED),
         "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
-        "Users": Prop(
-            pluck("UserName"),
-            response_path="entities.PolicyUsers",
-            kind=ComparisonKind.AT_LEAST,
-            write=_USERS,
-            refuse=_ATTACHED_ELSEWHERE,
-            owned_by=build_attachment_finder("User"),
-            detachable=True,
-            element_key=get_element_name,
-            evidence="ListEntitiesForPolicy reference",
-            never_defaulted=True,
-        ),
+        "Users": _build_principals_prop("User", _USERS, evidence="ListEntitiesForPolicy reference"),
     },
     writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),
 )

@@ -37,7 +37,7 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 _NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualStack": False}
@@ -85,10 +85,6 @@ def _is_update_complete(update: ResourceUpdate) -> bool:
 
 def _stops_or_starts(desired: Any, live: Any) -> bool:
     return bool(desired == 0) != bool(live == 0)
-
-
-def _removes_code_signing(desired: Any, _: Any) -> bool:
-    return desired is ABSENT or not desired
 
 
 _FUNCTION_CONFIGURATION = Write("UpdateFunctionConfiguration", _FUNCTION, wait_until=_is_update_complete)
@@ -173,7 +169,7 @@ FUNCTION = ParentType(
             dependent_actions=("lambda:GetCodeSigningConfig",),
             write=_FUNCTION_CODE_SIGNING_CONFIG,
             remove=_DELETE_FUNCTION_CODE_SIGNING_CONFIG,
-            warn=RevertWarning("unsigned code can be deployed", _removes_code_signing),
+            warn=RevertWarning("unsigned code can be deployed", becomes_empty),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),

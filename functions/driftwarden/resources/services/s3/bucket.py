@@ -15,6 +15,7 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import (
+    ConvertFunction,
     map_items,
     pick,
     pick_with_defaults,
@@ -52,6 +53,18 @@ def _get_initial_access_block(live: Mapping[str, Any]) -> Any:
     # The reader returns this very object only if the configuration is missing.
     has_none = live.get("PublicAccessBlockConfiguration") is _NOTHING_BLOCKED
     return dict.fromkeys(_NOTHING_BLOCKED, not has_none)
+
+
+def _build_by_id_prop(convert: ConvertFunction, response_path: str, *, evidence: str) -> Prop:
+    """Build a list of configurations that S3 stores separately, by their `Id`."""
+    return Prop(
+        map_items(convert),
+        response_path=response_path,
+        empty=[],
+        kind=KeyedList(("Id",)),
+        write=writes.BY_ID,
+        evidence=evidence,
+    )
 
 
 BUCKET = ParentType(
@@ -96,13 +109,8 @@ BUCKET = ParentType(
         "AccelerateConfiguration.AccelerationStatus": Prop(
             write=writes.ACCELERATION, request_path="AccelerateConfiguration.Status", unset="Suspended"
         ),
-        "AnalyticsConfigurations": Prop(
-            map_items(rules.analytics),
-            response_path="analytics",
-            empty=[],
-            kind=KeyedList(("Id",)),
-            write=writes.BY_ID,
-            evidence="PutBucketAnalyticsConfiguration reference",
+        "AnalyticsConfigurations": _build_by_id_prop(
+            rules.analytics, "analytics", evidence="PutBucketAnalyticsConfiguration reference"
         ),
         "BucketEncryption": Prop(
             wrap_items("ServerSideEncryptionConfiguration", rules.encryption_rule),
@@ -139,22 +147,14 @@ BUCKET = ParentType(
             serialize=map_items(rules.cors_rule),
             remove=writes.DELETE_CORS,
         ),
-        "IntelligentTieringConfigurations": Prop(
-            map_items(rules.intelligent_tiering),
-            response_path="tiering",
-            empty=[],
-            kind=KeyedList(("Id",)),
-            write=writes.BY_ID,
+        "IntelligentTieringConfigurations": _build_by_id_prop(
+            rules.intelligent_tiering,
+            "tiering",
             evidence="PutBucketIntelligentTieringConfiguration reference",
         ),
         "IntelligentTieringConfigurations.*.Tierings": TERRAFORM_SET,
-        "InventoryConfigurations": Prop(
-            map_items(rules.inventory),
-            response_path="inventory",
-            empty=[],
-            kind=KeyedList(("Id",)),
-            write=writes.BY_ID,
-            evidence="PutBucketInventoryConfiguration reference",
+        "InventoryConfigurations": _build_by_id_prop(
+            rules.inventory, "inventory", evidence="PutBucketInventoryConfiguration reference"
         ),
         "InventoryConfigurations.*.OptionalFields": TERRAFORM_SET,
         "LifecycleConfiguration": Prop(
@@ -198,13 +198,8 @@ BUCKET = ParentType(
             evidence=RECORDED,
         ),
         **{name: prop for name, prop in metadata.PROPERTIES.items() if name.startswith("Metadata")},
-        "MetricsConfigurations": Prop(
-            map_items(rules.metrics),
-            response_path="metrics",
-            empty=[],
-            kind=KeyedList(("Id",)),
-            write=writes.BY_ID,
-            evidence="PutBucketMetricsConfiguration reference",
+        "MetricsConfigurations": _build_by_id_prop(
+            rules.metrics, "metrics", evidence="PutBucketMetricsConfiguration reference"
         ),
         "NotificationConfiguration": Prop(
             notifications.convert_notifications,

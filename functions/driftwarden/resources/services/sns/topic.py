@@ -86,10 +86,7 @@ def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
 
 def _set_delivery_logging(update: ResourceUpdate) -> None:
     """Set the changed logging attributes. SNS rejects an empty sample rate, so 0 clears it."""
-    live, desired = (
-        _index_by_protocol(properties.get("DeliveryStatusLogging"))
-        for properties in (update.live, update.desired)
-    )
+    desired, live = map(_index_by_protocol, update.get_values("DeliveryStatusLogging"))
     for protocol in sorted({*live, *desired}):
         for attribute in _LOGGING_ATTRIBUTES:
             unset_value = "0" if attribute.endswith("Rate") else ""
