@@ -1,7 +1,5 @@
 """AWS Certificate Manager."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind

@@ -1,7 +1,5 @@
 """Comparison rules for AWS::AmazonMQ resources."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType

@@ -1,7 +1,5 @@
 """AWS Amplify."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 DOMAIN = ResourceType(name="AWS::Amplify::Domain", properties={"SubDomainSettings": TERRAFORM_SET})

@@ -1,7 +1,5 @@
 """AWS App Mesh."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 GATEWAY_ROUTE = ResourceType(

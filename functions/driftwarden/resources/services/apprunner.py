@@ -1,7 +1,5 @@
 """AWS App Runner."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.types import Prop, ResourceType
 

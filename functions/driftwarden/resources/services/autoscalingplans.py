@@ -1,7 +1,5 @@
 """AWS Auto Scaling plans."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 SCALING_PLAN = ResourceType(

@@ -1,7 +1,5 @@
 """AWS Budgets."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, get_setting

@@ -1,7 +1,5 @@
 """Amazon Q Developer in chat applications, formerly AWS Chatbot."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType
 

@@ -1,7 +1,5 @@
 """AWS CodeArtifact."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType
 

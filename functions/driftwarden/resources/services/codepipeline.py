@@ -1,7 +1,5 @@
 """AWS CodePipeline."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

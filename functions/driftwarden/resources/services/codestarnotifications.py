@@ -1,7 +1,5 @@
 """AWS CodeStar Notifications."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 NOTIFICATION_RULE = ResourceType(

@@ -1,7 +1,5 @@
 """Amazon Connect."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.types import Prop, ResourceType

@@ -1,7 +1,5 @@
 """Amazon DynamoDB Accelerator."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType

@@ -1,7 +1,5 @@
 """AWS Database Migration Service."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
 from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION

@@ -1,7 +1,5 @@
 """Amazon DocumentDB."""
 
-from __future__ import annotations
-
 from driftwarden.resources.services.rds import maintenance
 from driftwarden.resources.services.rds.common import (
     MANAGED_PASSWORD,

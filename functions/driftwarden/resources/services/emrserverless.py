@@ -1,7 +1,5 @@
 """Amazon EMR Serverless."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Prop, ResourceType

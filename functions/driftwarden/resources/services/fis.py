@@ -1,7 +1,5 @@
 """AWS Fault Injection Service."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 EXPERIMENT_TEMPLATE = ResourceType(

@@ -1,7 +1,5 @@
 """Comparison rules for AWS::FraudDetector resources."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.types import Prop, ResourceType
 

@@ -1,7 +1,5 @@
 """AWS Global Accelerator."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 ENDPOINT_GROUP = ResourceType(

@@ -1,7 +1,5 @@
 """AWS Lake Formation."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 

@@ -1,7 +1,5 @@
 """Amazon Lightsail."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED

@@ -1,7 +1,5 @@
 """Amazon MemoryDB."""
 
-from __future__ import annotations
-
 from driftwarden.resources.services.elasticache import normalize_access_string
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
 from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION, UNDOCUMENTED

@@ -1,7 +1,5 @@
 """Amazon Neptune."""
 
-from __future__ import annotations
-
 from driftwarden.resources.services.rds import maintenance
 from driftwarden.resources.services.rds.common import ROLES, build_subnet_group_type
 from driftwarden.resources.services.rds.docdb_neptune import (

@@ -1,7 +1,5 @@
 """AWS Network Firewall."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList

@@ -1,7 +1,5 @@
 """Amazon EventBridge Pipes."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template

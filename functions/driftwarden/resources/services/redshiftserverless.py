@@ -1,7 +1,5 @@
 """Amazon Redshift Serverless."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options

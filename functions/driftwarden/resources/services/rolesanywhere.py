@@ -1,7 +1,5 @@
 """IAM Roles Anywhere."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.sources import LIVE_REVERT
 from driftwarden.resources.spec.types import Prop, ResourceType

@@ -1,7 +1,5 @@
 """Amazon SageMaker AI."""
 
-from __future__ import annotations
-
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION

@@ -1,7 +1,5 @@
 """AWS Security Hub."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Prop, ResourceType

@@ -1,7 +1,5 @@
 """Amazon SES."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import SeverityLevel
 from driftwarden.resources.spec.children import (
     ChildCollection,

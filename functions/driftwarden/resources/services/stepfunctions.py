@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list
+from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.iam_actions import (
@@ -31,10 +31,6 @@ def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
     if arn in (ABSENT, ""):
         return {}
     return {"cloudWatchLogsLogGroup": {"logGroupArn": f"{str(arn).removesuffix(_ALL_STREAMS)}{_ALL_STREAMS}"}}
-
-
-def _convert_tracing(enabled: Any) -> dict[str, Any]:
-    return {"Enabled": enabled}
 
 
 # UpdateStateMachine requires a definition or a role. Sending the unchanged role would need iam:PassRole.
@@ -117,12 +113,11 @@ STATE_MACHINE = ResourceType(
         ),
         "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "TracingConfiguration": Prop(
-            _convert_tracing,
+            wrap_in("Enabled"),
             response_path="tracingConfiguration.enabled",
             empty={"Enabled": False},
             write=_STATE_MACHINE,
             request_path="tracingConfiguration.enabled",
-            serialize=lambda value: value["Enabled"],
         ),
     },
     expansions=(expand_s3_object("Definition", is_document=True),),

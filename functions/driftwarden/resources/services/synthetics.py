@@ -1,7 +1,5 @@
 """Amazon CloudWatch Synthetics."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType

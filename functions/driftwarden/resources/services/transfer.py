@@ -1,7 +1,5 @@
 """AWS Transfer Family."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.sources import LIVE_REVERT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -1,7 +1,5 @@
 """AWS WAF Classic, global."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 BYTE_MATCH_SET = ResourceType(name="AWS::WAF::ByteMatchSet", properties={"ByteMatchTuples": TERRAFORM_SET})

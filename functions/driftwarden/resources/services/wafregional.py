@@ -1,7 +1,5 @@
 """AWS WAF Classic, regional."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
 BYTE_MATCH_SET = ResourceType(

@@ -1,7 +1,5 @@
 """Amazon WorkSpaces."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
 

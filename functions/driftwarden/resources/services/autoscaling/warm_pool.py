@@ -1,7 +1,5 @@
 """Warm pools of Auto Scaling groups."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 WARM_POOL = ResourceType(

@@ -1,7 +1,5 @@
 """Amazon ECS: the types that Cloud Control reads."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.sources import RECORDED, UNDOCUMENTED
 from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType

@@ -25,6 +25,7 @@ from driftwarden.resources.spec.converters import (
     non_empty,
     pick,
     tag_list,
+    wrap_in,
 )
 from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.iam_actions import (
@@ -50,10 +51,6 @@ _REMOVE_PERMISSION = Write(
     already_applied_codes=("ResourceNotFoundException",),
 )
 _EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
-
-
-def _build_dead_letter_config(arn: str) -> dict[str, str]:
-    return {"Arn": arn}
 
 
 def _omit_empty_queue(queue: Mapping[str, Any]) -> Any:
@@ -166,7 +163,7 @@ EVENT_BUS = ParentType(
     children=_EVENT_BUS_CHILDREN,
     properties={
         "DeadLetterConfig": Prop(
-            _build_dead_letter_config,
+            wrap_in("Arn"),
             response_path="DeadLetterConfig.Arn",
             empty={"Arn": ""},
             write=_BUS,
