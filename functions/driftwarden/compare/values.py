@@ -10,7 +10,7 @@ from typing import Any
 
 from driftwarden.compare import name_rules
 from driftwarden.compare.canonical import arns, graphql, scalars, text
-from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
 from driftwarden.compare.canonical.policy import (
     PolicyContext,
     UnorderedList,
@@ -27,7 +27,6 @@ from driftwarden.compare.kms import is_same_key
 from driftwarden.compare.principals import get_principal_aliases
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
-from driftwarden.core.yaml_text import try_parse_yaml
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import normalize_cidr, normalize_ip_protocol
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property

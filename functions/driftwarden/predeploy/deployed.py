@@ -204,7 +204,7 @@ class _CdkdStack(DeployedStack):
 
     @cached_property
     def _document(self) -> Mapping[str, Any]:
-        return self._store.load_document(self.state.ref).document
+        return self._store.load_document(self.state.ref)
 
     @cached_property
     def _own_zones(self) -> Any:

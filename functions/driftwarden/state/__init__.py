@@ -3,6 +3,6 @@
 from __future__ import annotations
 
 from driftwarden.state.lock import LockOperation, StackLock
-from driftwarden.state.store import StateDocument, StateStore
+from driftwarden.state.store import StateStore
 
-__all__ = ["LockOperation", "StackLock", "StateDocument", "StateStore"]
+__all__ = ["LockOperation", "StackLock", "StateStore"]

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -32,17 +32,6 @@ from driftwarden.state.schema import choose_write_version, decode_document, get_
 from driftwarden.state.secret_guard import find_secret_leaks
 from driftwarden.state.selection import is_pattern, select_stacks
 from driftwarden.state.source import DocumentEdit, StackSource
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class StateDocument:
-    """A parsed stack state and its source JSON document.
-
-    To write, modify a deep copy of `document` and pass it to `StateStore.save`.
-    """
-
-    document: Mapping[str, Any]
-    state: StackState
 
 
 class StateStore(StackSource):
@@ -137,38 +126,44 @@ class StateStore(StackSource):
             StateUnreadable: The file is malformed or has an unsupported version.
             StateError: An S3 call failed.
         """
-        return self.load_document(ref).state
-
-    def load_document(self, ref: StackRef) -> StateDocument:
-        """Load a stack's state with its JSON document, for use with `save`. Raises like `load`."""
         stored, document = self._fetch(ref)
         state = read_document(document, ref, self._build_origin(stored))
         state = replace(
             state, other_stacks=self.get_other_stacks(ref), list_relatives=partial(self.list_relatives, ref)
         )
-        state = self.control.attach_acceptances(state)
-        return StateDocument(
-            document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])
-        )
+        return add_ancestor_regions(self.control.attach_acceptances(state), self.load_document)
+
+    def load_document(self, ref: StackRef) -> Mapping[str, Any]:
+        """Load a stack's decoded state file. Raises like `load`."""
+        return self._fetch(ref)[1]
 
     def update_baselines(
         self, state: StackState, edit: DocumentEdit, lock: StackLock, redactor: Redactor
     ) -> StackState:
         """Edit `state.json`, so that `cdkd drift` expects the accepted values too."""
         # The write is conditional on the version of `state`, whichever version is fetched here.
-        original = StateDocument(document=self._fetch(state.ref)[1], state=state)
-        document = edit(original.document)
-        if document == original.document:
+        original = self.load_document(state.ref)
+        document = edit(original)
+        if document == original:
             return state
-        return read_document(document, state.ref, self.save(original, document, lock=lock, redactor=redactor))
+        return read_document(
+            document, state.ref, self.save(state, original, document, lock=lock, redactor=redactor)
+        )
 
     def save(
-        self, original: StateDocument, document: Mapping[str, Any], *, lock: StackLock, redactor: Redactor
+        self,
+        state: StackState,
+        original: Mapping[str, Any],
+        document: Mapping[str, Any],
+        *,
+        lock: StackLock,
+        redactor: Redactor,
     ) -> StateOrigin:
         """Replace a stack's state with a conditional write. Legacy state is migrated to the regional key.
 
         Args:
-            original: The result of `load_document`.
+            state: The state to replace.
+            original: Its JSON document.
             document: The new JSON document.
             lock: The stack's lock, which must be held.
             redactor: Holds the secret values that must not be written.
@@ -181,21 +176,21 @@ class StateStore(StackSource):
             StateError: The change would add a secret, or the S3 call failed.
             LockHeld: The lock was lost.
         """
-        ref = original.state.ref
+        ref = state.ref
         lock.check(ref)
-        if leaks := find_secret_leaks(original.document, document, original.state.records, redactor):
+        if leaks := find_secret_leaks(original, document, state.records, redactor):
             raise StateError(
                 f"The state of stack {format_stack_name(ref)} was not written, "
                 f"because it would contain a secret. "
                 f"{'; '.join(leaks)}"
             )
-        body = self._encode(original.state, document)
+        body = self._encode(state, document)
         key = self._keys.build_state_key(ref)
         try:
-            if original.state.origin.key == key:
-                written = self.bucket.put(key, body, etag=original.state.origin.etag)
+            if state.origin.key == key:
+                written = self.bucket.put(key, body, etag=state.origin.etag)
             else:
-                written = self._migrate(original.state, key, body)
+                written = self._migrate(state, key, body)
         except StateConflict as error:
             raise StateConflict(
                 f"The state of stack {format_stack_name(ref)} changed since it was read; "

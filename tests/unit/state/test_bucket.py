@@ -106,10 +106,10 @@ def test_every_call_sets_expected_bucket_owner(
     put("Shop/us-east-1/state.json", region="us-east-1")
     put("Old/state.json", region="us-east-1")
     for ref in store.list_stacks():
-        read = store.load_document(ref)
+        state, read = store.load(ref), store.load_document(ref)
         with store.control.lock(ref, LockOperation.ACCEPT) as lock:
             lock.renew()
-            store.save(read, dict(read.document), lock=lock, redactor=Redactor())
+            store.save(state, read, dict(read), lock=lock, redactor=Redactor())
 
     operations = {operation for operation, _ in calls}
     assert operations == {"HeadBucket", "ListObjectsV2", "GetObject", "PutObject", "DeleteObject"}

@@ -133,13 +133,13 @@ def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
 
     def saved(row: dict[str, Any], after: dict[str, Any], **other: Any) -> str:
         put("Shop/us-east-1/state.json", resources={"Q": row}, version=11)
-        read = store.load_document(SHOP)
-        document = {**read.document, **other, "resources": {"Q": after}}
+        state, read = store.load(SHOP), store.load_document(SHOP)
+        document = {**read, **other, "resources": {"Q": after}}
         with store.control.lock(SHOP, LockOperation.ACCEPT) as lock:
             try:
-                store.save(read, document, lock=lock, redactor=redactor)
+                store.save(state, read, document, lock=lock, redactor=redactor)
             except StateError as error:
-                assert store.load_document(SHOP).document == read.document
+                assert store.load_document(SHOP) == read
                 return str(error)
         return ""
 

@@ -157,9 +157,8 @@ class TestLoading:
     def test_unknown_fields_are_preserved(self, store: StateStore, put: Any) -> None:
         document = {"version": 8, "resources": {"Q": 5}, "future": {"deep": [1, None]}}
         put(REGIONAL_KEY, document)
-        loaded = store.load_document(SHOP)
-        assert loaded.document == document
-        assert loaded.state == store.load(SHOP)
+        assert store.load_document(SHOP) == document
+        assert [row.logical_id for row in store.load(SHOP).unreadable] == ["Q"]
 
     def test_stacks_load_concurrently(self, clients: Clients, s3: Any, put: Any) -> None:
         names = [f"Stack{number}" for number in range(40)]
@@ -225,9 +224,9 @@ class TestAncestors:
 
 class TestSaving:
     def save(self, store: StateStore, ref: StackRef = SHOP, **changes: Any) -> Any:
-        loaded = store.load_document(ref)
+        state, loaded = store.load(ref), store.load_document(ref)
         with store.control.lock(ref, LockOperation.ACCEPT) as lock:
-            return store.save(loaded, {**loaded.document, **changes}, lock=lock, redactor=Redactor())
+            return store.save(state, loaded, {**loaded, **changes}, lock=lock, redactor=Redactor())
 
     def test_only_the_change_and_the_time_are_written(
         self, store: StateStore, s3: Any, put: Any, clock: Any
@@ -271,40 +270,40 @@ class TestSaving:
 
     def test_concurrent_modification_is_not_overwritten(self, store: StateStore, s3: Any, put: Any) -> None:
         put(REGIONAL_KEY)
-        loaded = store.load_document(SHOP)
+        state, loaded = store.load(SHOP), store.load_document(SHOP)
         put(REGIONAL_KEY, outputs={"by": "somebody else"})
         refused = pytest.raises(StateConflict, match=r"Shop \(us-east-1\) changed.*nothing was written")
         with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, refused:
-            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=lock, redactor=Redactor())
         assert read_json(s3, REGIONAL_KEY)["outputs"] == {"by": "somebody else"}
 
     def test_a_record_that_was_deleted_meanwhile_stays_deleted(
         self, store: StateStore, s3: Any, put: Any
     ) -> None:
         put(REGIONAL_KEY)
-        loaded = store.load_document(SHOP)
+        state, loaded = store.load(SHOP), store.load_document(SHOP)
         s3.delete_object(Bucket=BUCKET, Key=f"cdkd/{REGIONAL_KEY}")
         with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
-            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=lock, redactor=Redactor())
         assert list_keys(s3) == []
 
     def test_without_the_stacks_own_lock_nothing_is_written(
         self, store: StateStore, s3: Any, put: Any, clock: Any
     ) -> None:
         put(REGIONAL_KEY)
-        loaded = store.load_document(SHOP)
+        state, loaded = store.load(SHOP), store.load_document(SHOP)
         released = store.control.lock(SHOP, LockOperation.ACCEPT)
         with pytest.raises(LockHeld):
-            store.save(loaded, loaded.document, lock=released, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=released, redactor=Redactor())
         with (
             store.control.lock(StackRef("Other", "us-east-1"), LockOperation.ACCEPT) as other,
             pytest.raises(LockHeld),
         ):
-            store.save(loaded, loaded.document, lock=other, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=other, redactor=Redactor())
         with store.control.lock(SHOP, LockOperation.ACCEPT) as expired:
             clock.now += 31 * 60
             with pytest.raises(LockHeld):
-                store.save(loaded, loaded.document, lock=expired, redactor=Redactor())
+                store.save(state, loaded, loaded, lock=expired, redactor=Redactor())
         assert "lastModified" not in read_json(s3, REGIONAL_KEY)
 
     def test_a_legacy_record_moves_to_the_key_of_its_region(
@@ -320,10 +319,10 @@ class TestSaving:
         self, store: StateStore, s3: Any, put: Any, faults: Any
     ) -> None:
         put(LEGACY_KEY, region="us-east-1")
-        loaded = store.load_document(SHOP)
+        state, loaded = store.load(SHOP), store.load_document(SHOP)
         with store.control.lock(SHOP, LockOperation.ACCEPT) as lock:
             faults.return_error("DeleteObject", 403, "AccessDenied")
-            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=lock, redactor=Redactor())
         assert store.load(SHOP).origin.key == f"cdkd/{REGIONAL_KEY}"
 
     @pytest.mark.parametrize("change", ["legacy", "current"])
@@ -331,10 +330,10 @@ class TestSaving:
         self, store: StateStore, s3: Any, put: Any, change: str
     ) -> None:
         put(LEGACY_KEY, region="us-east-1")
-        loaded = store.load_document(SHOP)
+        state, loaded = store.load(SHOP), store.load_document(SHOP)
         put(LEGACY_KEY if change == "legacy" else REGIONAL_KEY, region="us-east-1", outputs={"new": 1})
         with store.control.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
-            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+            store.save(state, loaded, loaded, lock=lock, redactor=Redactor())
         assert f"cdkd/{LEGACY_KEY}" in list_keys(s3)
 
     @pytest.mark.parametrize("value", [2**70, "\ud800", object()])

@@ -40,3 +40,19 @@ def apply_substitutions(value: Any, substitutions: Mapping[str, Any]) -> Any:
             for key, item in value.items()
         }
     return [apply_substitutions(item, substitutions) for item in value] if isinstance(value, list) else value
+
+
+def try_parse_yaml(text: str) -> Any:
+    """Parse a YAML mapping or sequence. Return any other string unchanged.
+
+    Scalars remain strings. Documents with aliases are not parsed, because alias expansion ("billion laughs")
+    would let anyone who can edit the document stall a scan.
+    """
+    import yaml
+
+    try:
+        has_aliases = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.BaseLoader))
+        document = text if has_aliases else yaml.load(text, yaml.BaseLoader)  # noqa: S506 - builds only strings
+    except (yaml.YAMLError, RecursionError):
+        return text
+    return document if isinstance(document, Mapping | list) else text
