@@ -39,8 +39,10 @@ def describe_value(schema: dict[str, Any]) -> str:
             return ", ".join(f"`{json.dumps(choice)}`" for choice in choices)
         case {"anyOf": [value, {"type": "null"}]}:
             return describe_value(value)
-        case {"items": item} | {"additionalProperties": item}:
-            return f"{'list' if 'items' in schema else 'table'}; each value: {describe_value(item)}"
+        case {"items": item}:
+            return f"list: {describe_value(item)}"
+        case {"additionalProperties": item}:
+            return f"table: {describe_value(item)}"
         case {"minimum": low}:
             return f"{low} to {schema['maximum']}" if "maximum" in schema else f"at least {low}"
     return str(schema.get("format", schema["type"]))

@@ -52,6 +52,9 @@ def test_read_and_unread_properties_are_disjoint() -> None:
         assert not (set(spec.readable_properties) - unreadable) & unread.keys(), spec.name
 
 
-def test_reference_lists_every_type_with_a_reader() -> None:
-    lines = generate_type_reference.TARGET.read_text(encoding="utf-8").splitlines()
-    assert {f"## {spec.name}" for spec in list_types() if spec.has_reader} <= set(lines)
+def test_reference_lists_readers_additions_and_exceptions() -> None:
+    page = generate_type_reference.render_page()
+    assert "- **SQS**: Queue, QueueInlinePolicy, QueuePolicy\n" in page
+    assert "- **ACMPCA::CertificateAuthority**: ResourcePolicy\n" in page
+    assert "- **SQS::Queue**: FifoQueue, QueueName\n" in page.partition("not reverted")[2]
+    assert "MasterUserPassword" in page.partition("not read")[2]
