@@ -21,6 +21,7 @@ from driftwarden.fleet.inventory import (
     FleetMember,
     InventoryChanges,
     MemberAccounts,
+    StackInventory,
     group_by_region,
     refresh_inventory,
 )
@@ -56,7 +57,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         previous.model_copy(update={"members": members}),
         accounts,
     )
-    skipped = _prepare_change_events(bucket, event, environment, changes) if event.watches_events else set()
+    skipped = _prepare_change_events(event, environment, changes, previous) if event.watches_events else set()
     regions_key = _write_scan_events(bucket, event, changes, skipped)
     inventory = changes.inventory
     with report_missing_subscriber(environment.deployment):
@@ -86,13 +87,16 @@ def _omit_skipped(precedence: Precedence, source: StateSource, listing: StackLis
 
 
 def _prepare_change_events(
-    bucket: ReportBucket, event: FleetEvent, environment: FleetEnvironment, changes: InventoryChanges
+    event: FleetEvent, environment: FleetEnvironment, changes: InventoryChanges, previous: StackInventory
 ) -> set[StackId]:
     """Tell the change event function how to scan each stack, and return the stacks that this run skips."""
-    name = str(event.fleet["name"])
+    bucket, name = environment.open_bucket(), event.name
     scans = [_build_scan_event(m, event) | {"allowDestroyed": True} for m in changes.inventory.members]
     bucket.put(build_fleet_key(name, "scans.json"), dumps(scans))
-    skipped = find_skipped_stacks(event, environment, bucket, changes.discovered)
+    # Events may have been lost while a stack was outside the fleet or could not be listed.
+    watched = {member.stack_id for member in previous.members if not member.is_unlisted}
+    candidates = [member for member in changes.discovered if member.stack_id in watched]
+    skipped = find_skipped_stacks(event, environment, bucket, candidates)
     bucket.put(build_run_key(name, event.run, "skipped.json"), dumps([*map(build_stack_path, skipped)]))
     return skipped
 

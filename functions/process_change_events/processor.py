@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import uuid
+from collections import Counter
 from collections.abc import Mapping
 from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
@@ -18,6 +19,9 @@ from process_change_events.environment import ChangeEventEnvironment
 from process_change_events.requests import build_rescan_requests, list_regions, parse_message_bodies
 from process_change_events.routing import StackRouter
 from runtime.function import logger
+
+_MIN_QUOTA_SHARE: Final = 0.05
+"""With less, loading a stack would delay its alert by minutes."""
 
 
 def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment) -> dict[str, Any]:
@@ -31,13 +35,21 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     principals = KnownPrincipals(
         deployers=environment.deployers, revert_roles=frozenset(environment.own_roles)
     )
+    scans = [
+        (request.index, scan)
+        for request in build_rescan_requests(messages, indexes, principals, account)
+        for scan in request.build_events(router.get_scan_event(request.index.stack_id) or {})
+    ]
+    # Listed stacks have their own functions, which run concurrently.
+    concurrent = Counter(i.account for i, scan in scans if "roleArn" not in scan for _ in scan["touched"])
     started, errors = 0, []
-    for request in build_rescan_requests(messages, indexes, principals, account):
-        for scan in request.build_events(router.get_scan_event(request.index.stack_id) or {}):
-            try:
-                started += _start_scan(request.index, scan, environment)
-            except AWS_ERRORS as error:
-                errors.append(f"{scan['stack']} ({format_aws_error(error)})")
+    for index, scan in scans:
+        if "roleArn" not in scan and (share := len(scan["touched"]) / concurrent[index.account]) < 1:
+            scan["quotaShare"] = max(share, _MIN_QUOTA_SHARE)
+        try:
+            started += _start_scan(index, scan, environment)
+        except AWS_ERRORS as error:
+            errors.append(f"{scan['stack']} ({format_aws_error(error)})")
     if errors:
         raise PublishError(
             f"{len(errors)} scans are delayed because they could not be started, first of {errors[0]}. "

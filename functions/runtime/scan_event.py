@@ -61,6 +61,7 @@ class ScanEvent(BaseModel):
         has_events: A fleet found that the stack's change events arrive, so it scans the stack only daily.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
+        quota_share: The scan's part of the requests that its account's concurrent partial scans may send.
     """
 
     model_config = _MODEL_CONFIG
@@ -82,6 +83,7 @@ class ScanEvent(BaseModel):
     has_events: bool = False
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
+    quota_share: float = Field(default=1, gt=0, le=1)
 
     @property
     def ref(self) -> StackRef:

@@ -47,13 +47,10 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector | 
     """
     if not event.touched:
         return ResourceSelector()
-    recorded = state.origin.last_modified
-    deployed = datetime.fromisoformat(recorded) if recorded else None
     paths: dict[str, tuple[()]] = {
         write.logical_id: ()
         for write in event.touched
-        if write.logical_id in state.records
-        and not (write.deployer and _is_before_deploy(write.at, deployed))
+        if write.logical_id in state.records and not (write.deployer and _is_before_deploy(write.at, state))
     }
     return (
         ResourceSelector(paths=paths)
@@ -62,5 +59,15 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector | 
     )
 
 
-def _is_before_deploy(at: datetime, deployed: datetime | None) -> bool:
-    return deployed is not None and at.astimezone(UTC) <= deployed.astimezone(UTC) + timedelta(seconds=1)
+def list_unsettled_writes(event: ScanEvent, state: StackState) -> list[ResourceWriteEntry]:
+    """Return the writes to read once more if their first scan alerts nothing and the next is a day away.
+
+    Reads can lag behind a write: by up to 60 seconds for SQS (SetQueueAttributes API reference).
+    """
+    is_first = event.has_events and not event.postponed
+    return [write for write in event.touched if is_first and not _is_before_deploy(write.at, state)]
+
+
+def _is_before_deploy(at: datetime, state: StackState) -> bool:
+    deployed = state.origin.last_modified
+    return bool(deployed and at <= datetime.fromisoformat(deployed).astimezone(UTC) + timedelta(seconds=1))

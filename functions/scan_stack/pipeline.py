@@ -90,7 +90,7 @@ def run_scan(
         control_clients=default_clients,
         ownership=OwnershipOptions(storage=storage, timeout=FUNCTION_TIMEOUT),
         # No deadline: the stack is checked for a deployment after the reads have ended.
-        rate_limiter=RateLimiter(share=BACKGROUND_SHARE),
+        rate_limiter=RateLimiter(share=BACKGROUND_SHARE * event.quota_share),
     )
     if skipped := postpone_if_deploying(
         event, store.get_lock_status(event.ref).activity if event.touched else ""
@@ -119,7 +119,7 @@ def run_scan(
         only=selector,
     )
     clients = create_resource_clients(event, state.records.values(), state_clients)
-    rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE)
+    rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
     def scan_state(state: StackState) -> StackReport:
         before_reads(state)

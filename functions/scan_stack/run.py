@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -43,7 +43,7 @@ from runtime.scan_event import (
 )
 from scan_stack import pipeline
 from scan_stack.nested import forget_nested_stack, scan_with_nested
-from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan, postpone
+from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan, list_unsettled_writes, postpone
 from scan_stack.response import build_response
 from scan_stack.session import create_security_hub_clients
 from scan_stack.sinks import build_dispatcher
@@ -158,7 +158,7 @@ class ScanRunner:
                     raw, SkippedScan(reason="the account is inaccessible; an alert has been sent")
                 )
             self._save_snapshot(document)
-            self._schedule_rescan(raw, delivery.deferred_ids)
+            self._schedule_rescan(raw, delivery)
         finally:
             self._release_lease(lease)
         self._track_nested_stacks(document, delivery)
@@ -192,13 +192,15 @@ class ScanRunner:
         postpone(event, event.touched, self._environment.changes_queue)
         return response | {"postponed": event.postponed + 1}
 
-    def _schedule_rescan(self, raw: object, deferred_ids: Iterable[str]) -> None:
-        """Queue a rescan of deferred findings. Without a queue, the next scheduled scan covers them."""
+    def _schedule_rescan(self, raw: object, delivery: PublishResult) -> None:
+        """Queue a rescan of deferred findings or unsettled writes, if there is a queue."""
         queue = self._environment.changes_queue
         writes = [
             ResourceWriteEntry.model_validate({"logicalId": logical_id, "at": self._scan.started})
-            for logical_id in deferred_ids
+            for logical_id in delivery.deferred_ids
         ]
+        if self._attributor and not (writes or delivery.alerted):
+            writes = list_unsettled_writes(parse_event(raw, self._environment), self._attributor.state)
         if queue is None or not writes:
             return
         try:

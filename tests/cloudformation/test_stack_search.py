@@ -76,6 +76,10 @@ class TestBothSources:
         assert (list_stacks(account.run("drift", "--all", "--json")), account.cfn.calls) == (["Trial"], [])
         assert "use --source cloudformation" in account.run("drift", "Shop").err
 
+    def test_named_bucket_that_is_missing_is_an_unreadable_source(self, account: Account) -> None:
+        result = account.run("drift", "--all", "--state-bucket", "missing")
+        assert (result.status, "There is no state bucket" in result.out) == (2, True)
+
     def test_names_need_no_source(self, account: Account) -> None:
         assert list_stacks(account.run("drift", "Trial", "Shop", "--json")) == ["Trial", "Shop"]
         assert "Did you mean: Shop?" in account.run("drift", "Shp").err

@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
 
 import process_change_events.routing
 import scan_stack.pipeline
@@ -138,6 +140,46 @@ def test_edit_without_an_event_is_reported(fleet: EventFleet, is_in_flight: bool
         fleet.scan_from_queue()
     assert fleet.is_scanned() is not is_in_flight
     assert fleet.list_notices() == ([] if is_in_flight else ["eventMissed"])
+
+
+def test_edit_that_takes_effect_long_after_its_event_is_not_reported_as_missed(fleet: EventFleet) -> None:
+    fleet.send_event()
+    fleet.scan_from_queue()
+    fleet.edit()
+    assert [fleet.is_scanned(24), fleet.is_scanned()] == [True, False]
+    assert fleet.list_notices() == []
+
+
+def test_unread_edit_is_scanned_by_the_next_run_although_a_gap_is_open(
+    fleet: EventFleet, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    send = BaseClient._make_api_call
+
+    def call(client: Any, operation: str, request: Any) -> Any:
+        if operation == "GetQueueAttributes":
+            raise ClientError({"Error": {"Code": "AccessDenied"}}, operation)
+        return send(client, operation, request)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", call)
+    assert [fleet.is_scanned(24), fleet.is_scanned(), fleet.is_scanned()] == [True, True, False]
+    fleet.send_event()
+    fleet.scan_from_queue()
+    assert fleet.is_scanned()
+
+
+def test_stack_is_scanned_when_it_returns_to_the_fleet(fleet: EventFleet) -> None:
+    fleet.table["exclude"] = ["Shop"]
+    assert not fleet.is_scanned()
+    del fleet.table["exclude"]
+    assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
+
+
+def test_region_that_a_member_invents_is_not_contacted(fleet: EventFleet) -> None:
+    key = "cdkd/Shop/xx-nowhere-1/state.json"
+    fleet.client(MEMBER, "s3").put_object(Bucket=f"cdkd-state-{MEMBER}", Key=key, Body="{}")
+    fleet.run_step("discover")
+    members = fleet.harness.report("fleets/shops/inventory.json")["members"]
+    assert ["does not know the region" in member["eventProblem"] for member in members] == [False, True]
 
 
 def test_edit_during_the_first_scan_is_matched(fleet: EventFleet, monkeypatch: pytest.MonkeyPatch) -> None:

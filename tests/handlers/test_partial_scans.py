@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
@@ -16,6 +17,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.attribution.events import parse_write_event
 from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS
@@ -92,6 +94,29 @@ def test_resolves_only_findings_in_scope(shop: PartialScanStack) -> None:
     assert (body["kind"], body["notes"][0].startswith("Also open: 1 ")) == ("ended", True)
     states = {entry["logicalId"]: entry["state"] for entry in shop.harness.report(FINDINGS)["findings"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
+
+
+def test_scan_keeps_to_its_share_of_the_quota(
+    shop: PartialScanStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    limiter = Mock(wraps=RateLimiter)
+    monkeypatch.setattr("scan_stack.pipeline.RateLimiter", limiter)
+    shop.scan("Orders", quotaShare=0.5)
+    assert {call.kwargs["share"] for call in limiter.call_args_list} == {0.25}
+
+
+def test_write_that_is_not_visible_yet_is_read_once_more(
+    shop: PartialScanStack, calls: list[tuple[str, Any]]
+) -> None:
+    shop.scan("Orders")
+    shop.scan(make_write("Orders", datetime(2020, 1, 1, tzinfo=UTC)), hasEvents=True)
+    assert shop.list_postponed() == [], "neither with hourly scans, nor for a deployment's writes"
+    shop.scan("Orders", hasEvents=True)
+    (later,) = (json.loads(item["MessageBody"]) for name, item in calls if name == "SendMessage")
+    shop.harness.invoke(later["postponed"], request_id="unchanged")
+    shop.edit("Orders")
+    assert shop.scan("Orders", hasEvents=True)["alerted"]
+    assert len(shop.list_postponed()) == 1
 
 
 def test_emits_no_stack_metrics(shop: PartialScanStack) -> None:

@@ -148,6 +148,12 @@ def test_shared_resource_is_scanned_in_each_stack(changes: ChangeEventHarness) -
     assert sorted(scan["stack"] for _, scan in changes.started) == ["Billing", "Shop"]
 
 
+def test_concurrent_scans_of_listed_stacks_divide_the_quota(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop", "Billing")
+    changes.send(make_write_event())
+    assert [scan["quotaShare"] for _, scan in changes.started] == [0.5, 0.5]
+
+
 @pytest.mark.parametrize(
     "message",
     [

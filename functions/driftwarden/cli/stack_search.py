@@ -230,10 +230,13 @@ class StackSearch:
             limit = "" if is_all else "".join(f", {name}" for name in self._regions)
             self._searched[kind] = f"state bucket {store.control.bucket.name}{limit}"
             regions = {ref.region for ref in store.list_stacks()} if is_all else set(self._regions)
-        except StateBucketNotFound:
-            if self._options["source"] or self._options["state_bucket"]:
+        except StateBucketNotFound as error:
+            if self._options["state_bucket"]:
+                self.failures[kind, ""] = str(error)
+            elif self._options["source"]:
                 raise
-            self._skipped[kind] = "the account has no state bucket"
+            else:
+                self._skipped[kind] = "the account has no state bucket"
         except StateError as error:
             self.failures[kind, ""] = str(error)
         else:

@@ -245,6 +245,7 @@ class FindingHistory(VersionedModel):
         revision: The stack's revision in the last full scan, if its change events arrived then.
         expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
         unreported_edits: When a full scan found an edit whose event has not arrived, by logical id.
+        changed_resources: The logical ids that had a change event since the last full scan.
         logged: What the event log says about each finding, by key (see `outbox.py`).
         pending_events: JSON Lines that the event log may still lack, by `{day}/{name}`.
         event_batches: Number of updates that produced events.
@@ -275,6 +276,7 @@ class FindingHistory(VersionedModel):
     revision: str = ""
     expires_on: str = ""
     unreported_edits: dict[str, Timestamp] = Field(default={})
+    changed_resources: list[str] = Field(default=[])
     last_scan: LastScan | None = None
     logged: dict[str, str] = Field(default={})
     pending_events: dict[_EventsName, str] = Field(default={})

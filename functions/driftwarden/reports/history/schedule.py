@@ -6,6 +6,7 @@ import zlib
 from datetime import timedelta
 from typing import Final
 
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.document import Notice
@@ -52,8 +53,13 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
     if not (before.revision or inputs.indexed_revision or waiting):
         return after
     if document.is_partial:
-        waiting = {name: found for name, found in waiting.items() if not document.covers(name)}
-        return after.model_copy(update={"unreported_edits": waiting})
+        update = {
+            "unreported_edits": {name: found for name, found in waiting.items() if not document.covers(name)},
+            "changed_resources": sorted({*before.changed_resources, *document.scanned_resources}),
+            # An edit that could not be read must not wait for the daily scan.
+            "revision": "" if any(map(is_incomplete, document.resources)) else before.revision,
+        }
+        return after.model_copy(update=update)
     overdue = {name for name, found in waiting.items() if has_elapsed(found, now, EVENT_GRACE)}
     waiting = dict.fromkeys(_list_edits(before, after, evidence), now) | waiting
     expiries = [
@@ -65,6 +71,7 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
             "revision": "" if document.during_deployment else inputs.indexed_revision,
             "expires_on": min((day for day in expiries if day >= document.started_at[:10]), default=""),
             "unreported_edits": {name: found for name, found in waiting.items() if name not in overdue},
+            "changed_resources": [],
             "pending_notices": [*after.pending_notices, *map(_build_notice, sorted(overdue))],
         }
     )
@@ -87,7 +94,8 @@ def _list_edits(before: FindingHistory, after: FindingHistory, evidence: ScanEvi
         f.logical_id
         for f in after.open_findings
         if f.type and f.is_drift and f.state in (FindingState.NEW, FindingState.CHANGED)
-        if not f.awaits_deployment and f.key not in hidden
+        # A change can take effect long after its event, for example in a maintenance window.
+        if not f.awaits_deployment and f.key not in hidden and f.logical_id not in before.changed_resources
     ]
 
 

@@ -162,6 +162,9 @@ def _get_service(resource_type: str) -> str:
 
 def get_resource_names(physical_id: str) -> tuple[str, ...]:
     """Return the names that events may use: the physical id and, for an ARN or URL, its last segment."""
+    # The ARN of a secret ends with its name, a hyphen and six random characters.
+    if secret := re.fullmatch(r"arn:[^:]+:secretsmanager:.+:secret:(.+)-\w{6}", physical_id):
+        return (physical_id, secret[1])
     if physical_id.startswith(("arn:", "https://")):
         return (physical_id, re.split(r"[:/]", physical_id)[-1])
     return (physical_id,)

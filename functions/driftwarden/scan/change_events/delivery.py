@@ -31,6 +31,9 @@ def find_delivery_problems(clients: Clients, regions: Iterable[str], bus_arn: st
 
 
 def _check_region(clients: Clients, bus_arn: str, region: str) -> str:
+    # The keys in a member's state bucket name any region. Connection retries would time out the fleet's run.
+    if region not in clients.list_known_regions("cloudtrail"):
+        return "This release of Driftwarden does not know the region."
     try:
         if not find_write_trail(clients, region):
             return f"No trail logs write management events in {region}."

@@ -8,6 +8,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
+from itertools import chain
 from typing import Final, Literal
 
 from pydantic import Field
@@ -21,16 +22,14 @@ from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_resource_index_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan.attribution.events import (
-    get_event_region,
-    get_event_source,
-    get_resource_names,
-)
+from driftwarden.resources.spec.identity import classify_id
+from driftwarden.scan.attribution.events import get_event_region, get_event_source, get_resource_names
 
 _HASH_LENGTH: Final = 16
 _MAX_NAME_LENGTH: Final = 2048
 """Maximum length of an ARN. Longer strings cannot be identifiers."""
 _SEPARATORS: Final = re.compile(r"[:/]")
+_UNIQUE_ID_FORMS: Final = ("arn", "url", "hex")
 
 HashedName = frozenset[str]
 """Hashes that must all occur in an event for it to match."""
@@ -146,9 +145,14 @@ def hash_identifier(text: str) -> str:
 def hash_mentioned_identifiers(value: object) -> frozenset[str]:
     """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
     short = [text for text in iter_strings(value) if len(text) <= _MAX_NAME_LENGTH]
-    return frozenset(
-        hash_identifier(part) for text in short for part in (text, *_SEPARATORS.split(text)) if part
-    )
+    parts = {part for text in short for part in (text, *text.split(":"), *_SEPARATORS.split(text)) if part}
+    # The indexes of version 0.2.0 have the names as recorded.
+    return frozenset(map(hash_identifier, parts.union(map(_normalize, parts))))
+
+
+def _normalize(name: str) -> str:
+    """IAM, RDS and Route 53 accept names in any case, and Route 53 with or without the final dot."""
+    return name.lower().removesuffix(".")
 
 
 def _is_scannable(record: ResourceState) -> bool:
@@ -159,9 +163,11 @@ def _hash_own_names(record: ResourceState) -> Iterator[HashedName]:
     """Hash the physical id, its composite parts and the ARNs. Other attributes may be secret."""
     parts = record.physical_id.split("|")
     if len(parts) > 1:
-        yield frozenset(hash_identifier(part) for part in parts if part)
-    for text in _iter_identifiers(record):
-        yield frozenset({hash_identifier(text)})
+        yield frozenset(hash_identifier(_normalize(part)) for part in parts if part)
+    # A request can omit the other parts, or have them as numbers: the ports of a security group rule.
+    unique = (part for part in re.split(r"[|,]", record.physical_id) if classify_id(part) in _UNIQUE_ID_FORMS)
+    for text in chain(_iter_identifiers(record), *map(get_resource_names, unique)):
+        yield frozenset({hash_identifier(_normalize(text))})
 
 
 def _iter_identifiers(record: ResourceState) -> Iterator[str]:

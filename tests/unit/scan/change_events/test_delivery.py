@@ -28,7 +28,7 @@ UNREADABLE = TRAIL | {"HasCustomEventSelectors": True}
 )
 def test_region_needs_a_trail_that_is_known_to_log_writes(trails: list[dict[str, Any]], problem: str) -> None:
     bus = "arn:aws:events:eu-west-1:999999999999:event-bus/changes"
-    clients = Mock()
+    clients = Mock(list_known_regions=lambda _: ["eu-west-1", "us-east-1"])
     client = clients.retrying_client.return_value
     client.describe_trails.return_value = {"trailList": trails}
     client.get_trail_status.return_value = {"IsLogging": True}

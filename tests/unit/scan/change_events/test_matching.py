@@ -41,6 +41,10 @@ ATTRIBUTES: dict[str, dict[str, Any]] = {
 
 @pytest.fixture
 def index() -> ResourceIndex:
+    return build_index(ROWS)
+
+
+def build_index(rows: dict[str, tuple[str, str, dict[str, Any]]]) -> ResourceIndex:
     records = {
         name: ResourceState(
             logical_id=name,
@@ -49,7 +53,7 @@ def index() -> ResourceIndex:
             properties=properties,
             attributes=ATTRIBUTES.get(name, {}),
         )
-        for name, (kind, physical_id, properties) in ROWS.items()
+        for name, (kind, physical_id, properties) in rows.items()
     }
     state = StackState(
         ref=StackRef("Shop", "eu-central-1"),
@@ -104,6 +108,33 @@ def test_write_matches_resource_and_children(
 ) -> None:
     region = "us-east-1" if source == "iam" else "eu-central-1"
     assert match_ids(index, make_record(source, parameters, awsRegion=region)) == expected
+
+
+GROUP, ACL = "sg-0123456789abcdef0", "acl-0123456789abcdef0"
+SECRET_ARN = f"arn:aws:secretsmanager:eu-central-1:{ACCOUNT}:secret:prod/db-AbC123"
+
+
+@pytest.mark.parametrize(
+    ("kind", "physical_id", "source", "parameters"),
+    [
+        ("EC2::SecurityGroupIngress", f"{GROUP}|tcp|22|22", "ec2", {"groupId": GROUP, "fromPort": 22}),
+        ("EC2::NetworkAclEntry", f"{ACL}|100|false", "ec2", {"networkAclId": ACL, "ruleNumber": 100}),
+        ("EC2::EIP", "192.0.2.1|eipalloc-0123456789", "ec2", {"allocationId": "eipalloc-0123456789"}),
+        ("SQS::QueuePolicy", f"{QUEUE}-retry,{QUEUE}", "sqs", {"queueUrl": f"{QUEUE}-retry"}),
+        ("Lambda::EventInvokeConfig", f"{FUNCTION}|live", "lambda", {"functionName": "worker"}),
+        ("SecretsManager::Secret", SECRET_ARN, "secretsmanager", {"secretId": "prod/db"}),
+        ("Logs::LogGroup", "/app/web", "logs", {"resourceArn": "arn:aws:logs:r:1:log-group:/app/web"}),
+        ("IAM::Role", "Admin", "iam", {"roleName": "ADMIN"}),
+        ("Route53::RecordSet", "Z1|a.example|A", "route53", ["/hostedzone/Z1", "A.example.", "A"]),
+    ],
+)
+def test_event_matches_without_repeating_the_physical_id(
+    kind: str, physical_id: str, source: str, parameters: Any
+) -> None:
+    """Any parent is in another stack."""
+    index = build_index({"Edited": (f"AWS::{kind}", physical_id, {})})
+    assert match_ids(index, make_record(source, parameters, awsRegion=index.resources[0].region))
+    assert not match_ids(index, make_record(source, ["tcp", "A"], awsRegion=index.resources[0].region))
 
 
 def test_matches_resources_field(index: ResourceIndex) -> None:
