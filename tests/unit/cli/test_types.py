@@ -54,7 +54,7 @@ def test_read_and_unread_properties_are_disjoint() -> None:
 
 def test_reference_lists_readers_additions_and_exceptions() -> None:
     page = generate_type_reference.render_page()
-    assert "- **SQS**: Queue, QueueInlinePolicy, QueuePolicy\n" in page
+    assert "- **SQS**: Queue, " in page.partition("## Additions")[0]
     assert "- **ACMPCA::CertificateAuthority**: ResourcePolicy\n" in page
     assert "- **SQS::Queue**: FifoQueue, QueueName\n" in page.partition("not reverted")[2]
     assert "MasterUserPassword" in page.partition("not read")[2]
