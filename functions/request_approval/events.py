@@ -22,7 +22,7 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
-from runtime.gate import GateEvent, RunInput, get_current_time
+from runtime.gate import GateEvent, RunInput
 
 
 class ApprovalRequestEvent(GateEvent):
@@ -87,6 +87,8 @@ class OutcomeEvent:
     run: PartialRunInput
     execution: str
     name: str
+    ended_at: datetime
+    """Comes from Step Functions, so that a retry logs the same events under the same day."""
     scope: dict[str, Any] | None
     digest: str | None = None
     """Digest of the decision that the run received, if any."""
@@ -117,7 +119,7 @@ class OutcomeEvent:
             plan_id=run.plan_id,
             number=run.number,
             execution=self.execution,
-            ended_at=format_timestamp(get_current_time()),
+            ended_at=format_timestamp(self.ended_at),
             requested_by=run.requested_by,
             reason=redactor.redact_text(run.reason),
             decision=decision if genuine else None,

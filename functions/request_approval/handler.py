@@ -45,6 +45,8 @@ from runtime.function import emit_deployment_metric, logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
     from driftwarden.notifications.alert.message import Alert
@@ -142,7 +144,7 @@ def _notify_outcome(_: dict[str, Any], execution: str, environment: GateEnvironm
     state = environment.verifier.require_state(execution, *_STATUS_BY_STATE)
     if info.machine == environment.run_arn:
         environment.verifier.verify_parent(info)
-    return _record_outcome(environment, info, _STATUS_BY_STATE[state.name], state.input)
+    return _record_outcome(environment, info, _STATUS_BY_STATE[state.name], state.input, state.entered_at)
 
 
 def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
@@ -160,11 +162,12 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
         info,
         RunStatus.STOPPED.value,
         {**(last_state.input if last_state else {}), "error": error},
+        info.stopped_at or info.started_at,
     )
 
 
 def _record_outcome(
-    environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any]
+    environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any], at: datetime
 ) -> dict[str, Any]:
     """Store and publish an execution's outcome."""
     decision = state_input.get("decision")
@@ -182,6 +185,7 @@ def _record_outcome(
         ),
         execution=info.arn,
         name=info.name,
+        ended_at=at,
         scope=get_scope(info.input),
         digest=decision.get("digest") if isinstance(decision, dict) else None,
     )

@@ -11,6 +11,7 @@ from urllib.error import HTTPError, URLError
 
 import boto3
 import pytest
+from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import DriftwardenError, StateNotFound
 from driftwarden.notifications.sinks import sns
@@ -59,12 +60,21 @@ def test_the_alert_is_published_but_stays_due_if_the_subscribers_cannot_be_liste
     harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(DRIFTED)
-    denial = boto3.client("sns").exceptions.AuthorizationErrorException({}, "ListSubscriptionsByTopic")
+    error = ClientError({"Error": {"Code": "InternalError"}}, "ListSubscriptionsByTopic")
     with monkeypatch.context() as patch:
-        patch.setattr(sns, "iter_subscriptions", Mock(side_effect=denial))
+        patch.setattr(sns, "iter_subscriptions", Mock(side_effect=error))
         response = harness.invoke(event)
     assert (response["alerted"], len(harness.alerts()), harness.count_metric(METRIC)) == (False, 1, 1)
     assert "could not list the subscribers" in response["problems"][0]
+    assert [harness.invoke(event)["alerted"] for _ in range(2)] == [True, False]
+
+
+def test_a_denied_listing_of_subscribers_does_not_repeat_the_alert(
+    harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stub_scan(DRIFTED)
+    denial = ClientError({"Error": {"Code": "AuthorizationError"}}, "ListSubscriptionsByTopic")
+    monkeypatch.setattr(sns, "iter_subscriptions", Mock(side_effect=denial))
     assert [harness.invoke(event)["alerted"] for _ in range(2)] == [True, False]
 
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
@@ -92,6 +94,37 @@ def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
     commands = extract_commands(scan_for_email(queue))
     assert [command[0] for command in commands] == ["revert", "drift", "explain"]
     assert all(command[-2:] == ["--deployment", "Staging"] for command in commands)
+
+
+def test_local_html_report_offers_the_gate_of_the_deployed_scanner(
+    queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    edit(queue, VisibilityTimeout=5)
+    assert "revert request" not in drift("--format", "html").out
+    monkeypatch.setenv("HAS_GATE", "true")
+    queue.scan()
+    assert "revert request" in drift("--format", "html").out
+
+
+def test_accept_command_asks_for_the_reason(queue: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    edit(queue, VisibilityTimeout=5)
+    command = find_command(scan_for_email(queue), "--accept")
+    monkeypatch.setattr("sys.stdin", Mock(isatty=lambda: True, readline=Mock(side_effect=["y\n", "tuned\n"])))
+    assert invoke(*command).status == 0
+    assert [finding["suppression"]["reason"] for finding in queue.scan()["findings"]] == ["tuned"]
+
+
+def test_construct_path_in_cdkd_state_is_printed_and_accepted(queue: ShopStack, tmp_path: Path) -> None:
+    queue.rows["Orders"]["constructPath"] = "Prod/Store/Inbox/Resource"
+    queue.write_state()
+    edit(queue, VisibilityTimeout=5)
+    assert scan_for_email(queue).startswith("Prod/Store/Inbox/Resource\n")
+    for arguments in ("explain Prod/Store/Inbox", "drift Prod/Store", "drift --only Store/Inbox"):
+        assert "VisibilityTimeout" in run(*arguments.split()).out
+    rules = tmp_path / "ignore.toml"
+    for path, status in (("Prod/Store/In", 1), ("Prod/*/Inbox", 0)):
+        rules.write_text(f'[[ignore]]\nlogical_id = "{path}"\npath = "*"\nreason = "tuned"\n')
+        assert drift("--ignore-file", str(rules)).status == status
 
 
 def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None:

@@ -129,13 +129,14 @@ class ConsoleOutput:
         for line in lines:
             self._print(self._text_console, line)
 
+    def prompt(self, question: str) -> str:
+        """Print a question and return the next line of stdin, which is empty only at its end."""
+        self._text_console.print(Text(self._redactor.sanitize_text(f"{question} ")), end="", soft_wrap=True)
+        return sys.stdin.readline()
+
     def confirm(self, question: str) -> bool:
         """Prompt the user and return True for "y" or "yes". Raise UsageError at the end of stdin."""
-        self._text_console.print(
-            Text(self._redactor.sanitize_text(f"{question} [y/N] ")), end="", soft_wrap=True
-        )
-        response = sys.stdin.readline()
-        if not response:
+        if not (response := self.prompt(f"{question} [y/N]")):
             raise UsageError("No confirmation received. For non-interactive use, add --yes.")
         return response.strip().lower() in {"y", "yes"}
 

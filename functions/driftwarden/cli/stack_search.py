@@ -149,10 +149,9 @@ class StackSearch:
                 "the id, the account, AWS_REGION and --deployment."
             ]
             raise self._build_not_found_error()
-        path, store = targets[0], self._stores[SourceKind.CLOUDFORMATION]
-        refs = [ref for ref in refs if ref.source is store.kind]
+        path, stores = targets[0], self._stores
         refs = list(
-            search_stacks(refs, path, lambda ref: find_selector(path, store.get_construct_paths(ref)))
+            search_stacks(refs, path, lambda r: find_selector(path, stores[r.source].get_construct_paths(r)))
         )
         if len(refs) > 1:
             raise UsageError(f"{path} is in {' and '.join(map(format_stack_name, refs))}. Name the stack.")
@@ -274,13 +273,11 @@ def _select_by_path(scope: str, nested: bool, store: StackSource, region: str | 
         paths = list(filter(None, store.get_construct_paths(ref).values()))
         return bool(paths) and all(contains_construct(scope, path) for path in paths)
 
-    if store.kind is SourceKind.CDKD:
-        return ()
     refs = search_stacks(_list_stacks(store, region), scope, is_inside)
     if not refs:
         raise StateNotFound(
-            f"No stack in {region} has the construct path {format_untrusted(scope)}. To select a resource "
-            "in `drift`, use --only."
+            f"No stack has the construct path {format_untrusted(scope)}. To select a resource in `drift`, "
+            "use --only."
         )
     roots = [ref for ref in refs if not any(map(ref.is_nested_in, refs))]
     return [ref for root in roots for ref in (root, *(store.list_nested(root) if nested else ()))]

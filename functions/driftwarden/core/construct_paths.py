@@ -49,11 +49,16 @@ def has_default_name(stack: str, path: str) -> bool:
     return f"{path}/".replace("/", "-").startswith(stack.partition("~")[0] + "-")
 
 
+def shorten_path(path: str) -> str:
+    """Return a resource's path without its first part and `/Resource`, as the subject of an alert has it."""
+    return _DEFAULT_CHILD.sub("", path).partition("/")[2]
+
+
 def find_logical_id(name: str, paths: Mapping[str, str]) -> str:
     """Return the logical id of the resource that `name` selects, or `name` itself if there is none.
 
     Args:
-        name: A logical id, with or without its CDK hash, or a construct path, with or without `/Resource`.
+        name: A logical id, with or without its CDK hash, or a construct path, which may be shortened.
         paths: The stack's construct paths by logical id; empty text where there is none.
 
     Raises:
@@ -64,7 +69,7 @@ def find_logical_id(name: str, paths: Mapping[str, str]) -> str:
     matches = [key for key, path in paths.items() if path and path == name] or sorted(
         key
         for key, path in paths.items()
-        if name and name in (_CDK_HASH.sub("", key), _DEFAULT_CHILD.sub("", path))
+        if name and name in (_CDK_HASH.sub("", key), _DEFAULT_CHILD.sub("", path), shorten_path(path))
     )
     if len(matches) > 1:
         raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")

@@ -7,6 +7,7 @@ from datetime import date
 from fnmatch import fnmatchcase
 from typing import Any
 
+from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import Path, ResourceState, SeverityLevel
 from driftwarden.core.value_patterns import iter_matches, matches_value
@@ -36,9 +37,11 @@ class FileRule:
     conditions: tuple[tuple[Path, Any], ...] = field(default=(), hash=False)
 
     def matches_resource(self, record: ResourceState) -> bool:
-        """Return whether the logical id and type patterns match."""
-        return fnmatchcase(record.logical_id, self.logical_id) and fnmatchcase(
-            record.resource_type, self.resource_type
+        """Return whether the type and `logical_id` match. With a slash, the latter is a construct path."""
+        return fnmatchcase(record.resource_type, self.resource_type) and (
+            contains_construct(self.logical_id, record.construct_path)
+            if "/" in self.logical_id
+            else fnmatchcase(record.logical_id, self.logical_id)
         )
 
     def matches_live(self, live: Any) -> bool:

@@ -115,7 +115,7 @@ class ResourceState:
         id_error: Why the resource cannot be located. It is then neither read nor written.
         id_verified: Whether the form of the id is certain, so that "not found" means deleted.
         is_missing: Looking up the id showed that the resource was deleted.
-        construct_path: The `aws:cdk:path` in a CloudFormation template.
+        construct_path: The `aws:cdk:path` in a template, or the `constructPath` in cdkd's state.
         stack_tags: CloudFormation copies these to most resources that support tags.
         deployed_at: When CloudFormation last deployed the resource.
         resolved_at: The earliest time at which CloudFormation can have resolved its dynamic references.

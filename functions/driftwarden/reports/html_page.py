@@ -14,13 +14,14 @@ from typing import Any, Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.version import __version__
 
 _TEMPLATES: Final = Path(__file__).with_name("templates")
 
 
 def render_page(template: str, **values: Any) -> bytes:
-    """Render a file from `templates/` as UTF-8, HTML-escaping all `values`."""
+    """Render a file from `templates/` as UTF-8, escaping HTML and control characters in `values`."""
     style, script = _read_asset("style.css"), _read_asset("page.js")
     page = _get_environment().get_template(template)
     return page.render(
@@ -40,7 +41,11 @@ def render_page(template: str, **values: Any) -> bytes:
 @cache
 def _get_environment() -> Environment:
     return Environment(
-        loader=FileSystemLoader(_TEMPLATES), autoescape=True, undefined=StrictUndefined, trim_blocks=True
+        loader=FileSystemLoader(_TEMPLATES),
+        autoescape=True,
+        finalize=lambda value: value if isinstance(value, Markup) else escape_controls(str(value)),
+        undefined=StrictUndefined,
+        trim_blocks=True,
     )
 
 

@@ -71,9 +71,7 @@ class StackCommands:
         else:
             yield NextStep("Revert", self.format_drift("--revert", "--only", finding.id))
         if finding.path:
-            yield NextStep(
-                "Accept", self.format_drift("--accept", "--only", finding.id, "--reason", "intended")
-            )
+            yield NextStep("Accept", self.format_drift("--accept", "--only", finding.id))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:

@@ -87,6 +87,7 @@ class ResourceRow(StateModel):
     no_echo_leaves: Lenient[list[LeafPath]] = None
     dependencies: Lenient[list[str]] = None
     deletion_policy: Lenient[str] = None
+    construct_path: Lenient[str] = None
 
     def to_resource_state(self, logical_id: str) -> ResourceState:
         return ResourceState(
@@ -101,6 +102,7 @@ class ResourceRow(StateModel):
             no_echo_leaves=tuple(tuple(leaf) for leaf in self.no_echo_leaves or ()),
             dependencies=tuple(self.dependencies or ()),
             is_retained=self.deletion_policy in RETAIN_POLICIES,
+            construct_path=self.construct_path or "",
         )
 
 

@@ -56,8 +56,7 @@ class StackSource(Protocol):
         """Resolve command-line stack names. See `select_stacks` for the rules and errors."""
 
     def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
-        """Return the construct paths of a stack's resources by logical id. cdkd's state has none."""
-        return {}
+        """Return the construct paths of a stack's resources by logical id; empty text where unknown."""
 
     def load(self, ref: StackRef) -> StackState:
         """Load a stack's declared resources and their acceptances.

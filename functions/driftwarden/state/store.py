@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -32,6 +33,8 @@ from driftwarden.state.schema import choose_write_version, decode_document, get_
 from driftwarden.state.secret_guard import find_secret_leaks
 from driftwarden.state.selection import is_pattern, select_stacks
 from driftwarden.state.source import DocumentEdit, StackSource
+
+log = logging.getLogger(__name__)
 
 
 class StateStore(StackSource):
@@ -117,6 +120,15 @@ class StateStore(StackSource):
         """Return whether the state file was modified or deleted since `state` was loaded."""
         stored = self.bucket.get(state.origin.key)
         return stored is None or stored.etag != state.origin.etag
+
+    def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
+        try:
+            stored, document = self._fetch(ref)
+            records = read_document(document, ref, self._build_origin(stored)).records
+        except StateError as error:
+            log.warning("The construct paths of %s are unknown: %s", ref.name, error)
+            return {}
+        return {name: record.construct_path for name, record in records.items()}
 
     def load(self, ref: StackRef) -> StackState:
         """Load a stack's state from S3.

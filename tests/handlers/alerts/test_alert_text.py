@@ -51,6 +51,11 @@ def test_the_guide_shows_a_real_alert(stack: WatchedStack) -> None:
     assert generalize(f"Subject: {subject}\n\n{email}\n") in generalize(GUIDE.read_text())
 
 
+def test_added_policy_shows_what_it_allows(stack: WatchedStack) -> None:
+    stack.live |= {"Ssh": 0, "Extra": 2}
+    assert '"Effect":"Allow","Action":"*","Resource":"*"' in scan(stack)[2]
+
+
 def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
     stack.scan()
     stack.wait(4)
@@ -115,7 +120,7 @@ def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedSta
     assert ("Suppressed: 1 critical." in email, "No action" in email) == (True, False)
     for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
         output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
-        assert re.search(rf"accepted by {CALLER} .*intended.*critical", output), options
+        assert re.search(rf"accepted by {CALLER} .*critical", output), options
         assert "✓" not in output
 
 

@@ -25,7 +25,10 @@ def test_finding_returns_when_its_acceptance_expires(
     assert f"{finding.severity.level}: " in printed
     (key,) = (key for key in stack.objects if "acceptances/" in key)
     stack.objects[key] = stack.objects[key].replace(b"2999", b"2001")
-    assert [alert["kind"] for alert in stack.scan()] == ["drift"]
+    stack.wait(48)
+    (alert,) = stack.scan()
+    assert (alert["kind"], "rule expired or ended" in stack.messages[0]["email"]) == ("drift", True)
+    assert alert["findings"][0]["status"]["since"][:10] < alert["finishedAt"][:10]
 
 
 def test_value_that_only_the_snapshot_knows_cannot_be_accepted_for_a_time(stack: WatchedStack) -> None:

@@ -140,6 +140,19 @@ def test_findings_of_the_first_release_appear_once_with_their_first_seen_time(st
     assert get_names(read_log(stack)).count("accepted") == 2
 
 
+def test_acceptances_of_the_first_release_keep_their_age_and_author(stack: WatchedStack) -> None:
+    stack.objects = load_objects("0.2.0", "cdkd")
+    stack.live |= {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
+    stack.wait(48)
+    findings = json.loads(stack.objects[HISTORY])["findings"]
+    first_seen = {finding["firstSeen"] for finding in findings if finding["state"] == "accepted"}
+    for _ in ("before the first scan", "after it"):
+        (row,) = invoke_cli_without_capsys("status", "--json").reports["stacks"]
+        assert {finding["firstSeen"] for finding in row["suppressed"]} == first_seen
+        stack.scan()
+    assert [bool(item.get("actor")) for item in read_log(stack) if item["event"] == "accepted"] == [True] * 2
+
+
 def test_filters_by_time_finding_and_construct_path(monkeypatch: pytest.MonkeyPatch) -> None:
     stack = WatchedCloudFormationStack(monkeypatch)
     stack.live |= {"Queue": 90, "Ssh": 1}

@@ -58,7 +58,8 @@ def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack
     stack.live["Ssh"] = 1
     stack.accept("Ssh", "--reason", "vendor; =1+1")
     stack.scan()
-    assert "1 finding(s) are accepted or ignored" in run_status()
+    assert "1 suppressed finding(s)" in run_status()
+    assert "1 suppressed finding(s)" in invoke_cli_without_capsys("status", "--format", "csv").err
     assert (list_rows(), list_rows("--all")) == ([], ["accepted"])
     assert "vendor;' =1+1" in list_rows("--all", column="detail")[0]
     assert "vendor; =1+1" in run_status("--format", "html")
@@ -123,9 +124,9 @@ def test_report_is_used_if_its_scan_could_not_save_the_history(
 
 def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: WatchedStack) -> None:
     add_other_stack(stack, "Billing")
-    assert "1 stack(s) are not watched in account 123456789012 (us-east-1)" in run_status()
+    assert "1 unwatched stack(s) in account 123456789012 (us-east-1)" in run_status()
     stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
-    assert "not watched in part of account" in run_status()
+    assert "unwatched stack(s) in part of account" in run_status()
     assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
 
 
@@ -133,3 +134,12 @@ def test_reads_the_bucket_of_the_first_release(stack: WatchedStack) -> None:
     stack.objects = load_objects("0.2.0", "cdkd")
     statuses = list_rows("--all")
     assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
+
+
+def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    stack.destroy()
+    stack.scan()
+    assert "1 stack(s) were destroyed" in run_status()
+    assert (list_rows(), list_rows("--verbose")) == ([], ["destroyed"])

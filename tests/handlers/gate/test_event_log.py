@@ -7,9 +7,11 @@ from typing import Any
 
 import pytest
 
+import request_approval.handler
 from driftwarden.core.errors import DriftwardenError
 from tests.handlers.gate.conftest import get_id
 from tests.support.cli import invoke_cli_without_capsys
+from tests.support.step_functions import RUN
 
 
 def list_events() -> list[dict[str, Any]]:
@@ -55,8 +57,15 @@ def test_revert_is_logged_once_despite_retries(gate: Any, plan: Any) -> None:
     )
 
 
+def test_outcome_that_is_retried_on_the_next_day_is_logged_once(gate: Any, plan: Any) -> None:
+    gate.decide(plan, "reject")
+    gate.notify(plan, "rejected", at=datetime(2099, 1, 1, 23, 59, 59, tzinfo=UTC))
+    gate.call(request_approval.handler, {"step": "notifyOutcome", "execution": f"{RUN}:{plan['name']}"})
+    assert [item["occurredAt"] for item in list_events()[2:]] == ["2099-01-01T23:59:59Z"]
+
+
 def test_rejected_request_is_no_longer_open(gate: Any, plan: Any) -> None:
     gate.decide(plan, "reject")
-    gate.notify(plan, "rejected")
+    gate.notify(plan, "rejected", at=datetime.now(UTC))
     assert [item["event"] for item in list_events()] == ["opened", "requested", "rejected"]
     assert not has_open_request()

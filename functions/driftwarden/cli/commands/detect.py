@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from itertools import chain
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from driftwarden.cli.commands.scan_many import AccountStacks, StackScanResult, scan_accounts
 from driftwarden.cli.commands.session import (
@@ -18,10 +19,13 @@ from driftwarden.cli.commands.session import (
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code
 from driftwarden.core.findings import StackReport
 from driftwarden.core.ignore_rules import RuleUsage
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.reports.display import list_warnings
 from driftwarden.reports.formats import FORMATS, render_chunks
+
+if TYPE_CHECKING:
+    from driftwarden.reports.document import ScannerInfo, ScanReport
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,11 +36,13 @@ class ReportOptions:
         format: Output format name. Empty selects text, or JSON with `--json`.
         file: Output file, or None for stdout.
         fail_on: Minimum severity that fails the run.
+        find_scanner: Returns a stack's deployed scanner, so that a report can offer its approval gate.
     """
 
     format: str = ""
     file: Path | None = None
     fail_on: SeverityLevel | None = None
+    find_scanner: Callable[[StackId], ScannerInfo | None] = lambda _: None
 
 
 def scan_and_report(
@@ -93,13 +99,13 @@ def _write_reports(
     from driftwarden.reports.document import ScanMetadata
 
     started = datetime.now(UTC)
-    scans = (
-        build_scan_report(
-            result.report,
-            scan=ScanMetadata(scan_id="", account=result.session.clients.account_id, started=started),
-            finished=datetime.now(UTC),
-            redactor=session.redactor,
+
+    def build(result: StackScanResult) -> ScanReport:
+        stack = StackId.from_ref(result.report.ref, result.session.clients.account_id)
+        scanner = report_options.find_scanner(stack) if result.report.findings else None
+        scan = ScanMetadata(scan_id="", account=stack.account, started=started, scanner=scanner)
+        return build_scan_report(
+            result.report, scan=scan, finished=datetime.now(UTC), redactor=session.redactor
         )
-        for result in results
-    )
-    session.out.write_document(render_chunks(report_options.format, scans), report_options.file)
+
+    session.out.write_document(render_chunks(report_options.format, map(build, results)), report_options.file)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import Any, TypeAlias
 
 from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
@@ -19,7 +20,7 @@ from driftwarden.cli.commands.session import (
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.stack_search import SOURCE_NAMES, StackSearch, identifies_stack
 from driftwarden.core.construct_paths import find_selector, is_construct_path
-from driftwarden.core.errors import UsageError
+from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import SourceKind, StackRef
@@ -36,6 +37,12 @@ def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
     presentation = ReportOptions(
         format=options["output_format"] or "", file=options["output_file"], fail_on=options["fail_on"]
     )
+    if presentation.format == "html":
+        from driftwarden.cli.commands.scanner_data import find_scanner, require_reports_bucket
+
+        with suppress(ConfigurationError):
+            bucket = require_reports_bucket(session, options["reports_bucket"], options["deployment"])
+            presentation = replace(presentation, find_scanner=partial(find_scanner, bucket))
     if options["fleet_file"]:
         return _detect_in_fleet(session, options, build_settings, presentation)
     names, only = options["stacks"], options["only"]

@@ -12,8 +12,9 @@ from driftwarden.cli.table import format_table
 from driftwarden.core.model import StackId
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.filters import StackFilter
-from driftwarden.reports.history.event import EventType, FindingEvent
+from driftwarden.reports.history.event import FindingEvent
 from driftwarden.reports.history.log import LogObject, list_log
+from driftwarden.reports.history.model import END_REASONS, FindingState
 from driftwarden.reports.history.outbox import queue_events
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
@@ -38,7 +39,7 @@ def print_history(
         for e in events
     ]
     # A revert has the same time as the end that it causes.
-    events.sort(key=lambda event: (event.occurred_at, event.event is not EventType.REVERTED))
+    events.sort(key=lambda event: (event.occurred_at, event.reason == END_REASONS[FindingState.REVERTED]))
     events = [
         event
         for event in events

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -163,6 +164,10 @@ def _accept(session: CommandSession, scanned: StackScanDetails, options: Remedia
         {"stack": text.format_stack(plan.ref), "count": plan.edit_count},
     )
     if _confirm_changes(session, options, plan.edit_count, f"{advice.accept_prompt.format(**fields)}?"):
+        # Piped input has only the answers to confirmations.
+        if not (options.reason or options.skip_confirmation) and sys.stdin.isatty():
+            reason = session.out.prompt("Reason, for alerts and reports:").strip()
+            plan = plan_accept(scanned, reason=reason, expires=options.expires)
         accept(session.store, plan, session.redactor)
         session.out.print_line(f"✓ {advice.accepted.format(**fields)}")
     return SUCCESS

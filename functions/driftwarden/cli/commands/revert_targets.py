@@ -10,7 +10,7 @@ from driftwarden.core.construct_paths import contains_construct, is_construct_pa
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.client import ApprovalClient
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
@@ -48,7 +48,7 @@ def build_selection(
     stacks = [
         stack
         for stack in bucket.list_stacks(HISTORIES)
-        if stack.source is SourceKind.CLOUDFORMATION
+        if options["source"] in (None, stack.source)
         and account in ("", stack.account)
         and region in (None, stack.region)
     ]

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.errors import ConfigurationError, PublishError
+from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment import find_deployment
+from driftwarden.reports.document import ScannerInfo
+from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
 from driftwarden.scan.stack import ScanSettings
@@ -39,6 +43,14 @@ def find_reports_bucket(session: CommandSession, name: str | None, deployment: s
     except ConfigurationError as error:
         session.out.warn(f"no snapshots or history found. {NOT_CHECKED} {error}")
         return None
+
+
+def find_scanner(bucket: ReportBucket, stack: StackId) -> ScannerInfo | None:
+    """Return the scanner of a stack, or None if it has none or its history cannot be read."""
+    with suppress(PublishError):
+        if last := load_history(bucket, stack).history.last_scan:
+            return last.scanner
+    return None
 
 
 def add_snapshots(

@@ -88,6 +88,8 @@ def print_status(session: CommandSession, output_format: str, options: Mapping[s
             out.print_lines(lines)
     elif output_format == "csv":
         out.write_document([render_table(_CSV_COLUMNS, rows)], file)
+        for line in _summarize(report):
+            out.print_note(line.text)
     elif output_format == "json":
         out.write_document([report.to_json_bytes()], file)
     elif reports and file and (file.is_dir() or options["output"].endswith(("/", os.sep))):
@@ -195,6 +197,8 @@ def _iter_cells(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iter
             yield _build_stack_cells(row) | {"status": "not compared", "detail": gap}
         if verbose and not (row.level or row.suppressed or row.gaps):
             yield _build_stack_cells(row) | {"status": "clean"}
+    for row in report.destroyed if verbose else ():
+        yield _build_stack_cells(row) | {"status": "destroyed", "detail": row.destroyed_at}
     yield from ({"status": "not readable", "detail": f"{i.source}: {i.reason}"} for i in report.unreadable)
     for item in report.unwatched if verbose else ():
         name = (
@@ -217,17 +221,18 @@ def _summarize(report: FleetReport) -> Iterator[StyledLine]:
             f"{len(report.list_findings()):,} open finding(s) in {drifted:,} of {totals.stacks:,} stack(s).",
             "title",
         )
-    else:
+    elif not report.destroyed:
         yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
     stacks = sum(item.kind == "stack" for item in report.unwatched)
     notes = {
-        "stack(s) were not scanned.": totals.not_scanned,
-        "finding(s) are accepted or ignored (--all).": len(report.list_findings(suppressed=True)),
+        "stack(s) were not scanned: the scan failed, is overdue or never ran.": totals.not_scanned,
+        "suppressed finding(s) are accepted or ignored (--all).": len(report.list_findings(suppressed=True)),
+        "stack(s) were destroyed; retained resources are not scanned (--verbose).": len(report.destroyed),
         "resource(s) or value(s) were not compared (--verbose).": sum(row.gap_count for row in report.stacks),
         "account(s) or state bucket(s) are not watched (--verbose).": len(report.unwatched) - stacks,
     }
     yield from (StyledLine(f"{count:,} {text}", "warn") for text, count in notes.items() if count)
     yield StyledLine(
-        f"{stacks:,} stack(s) are not watched in {report.unwatched_scope}. Other places were not checked.",
+        f"{stacks:,} unwatched stack(s) in {report.unwatched_scope}. Other places were not checked.",
         "warn" if stacks else "dim",
     )

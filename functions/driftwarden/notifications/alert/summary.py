@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import Literal, TypeAlias
 
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
+from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -36,10 +37,10 @@ class AlertSummary:
 
     @cached_property
     def updates(self) -> dict[str, str]:
-        """Why the alert lists each open finding, by key: `new`, `changed`, `raised` or `reminder`."""
-        changes = self.changes
-        names = ("new", "changed", "raised", "reminder")
-        groups = (changes.new, changes.changed, changes.raised, changes.reminders)
+        """Why the alert lists each open finding, by key. The later of two reasons applies."""
+        changes, expired = self.changes, [finding for finding in self.changes.new if finding.was_suppressed]
+        names = ("new", "expired", "changed", "raised", "reminder")
+        groups = (changes.new, expired, changes.changed, changes.raised, changes.reminders)
         return {finding.key: name for name, group in zip(names, groups, strict=True) for finding in group}
 
     @cached_property
@@ -93,7 +94,8 @@ class AlertSummary:
     @cached_property
     def items(self) -> list[tuple[str, TrackedFinding | ResourceResult | Notice]]:
         """Everything that the alert is about, each with the word for it in a subject."""
-        changes, words = self.changes, {"new": "drifted", "raised": "more severe", "reminder": "still open"}
+        changes = self.changes
+        words = {"new": "drifted", "expired": "open again", "raised": "more severe", "reminder": "still open"}
         return [
             *((words.get(self.updates[f.key], "changed again"), f) for f in changes.listed if f.type),
             *((finding.state.value, finding) for finding in changes.accepted),
@@ -110,7 +112,7 @@ class AlertSummary:
         if isinstance(item, TrackedFinding) and not item.type:
             return item.end_reason
         if item and not isinstance(item, Notice):
-            name = item.construct_path.partition("/")[2].removesuffix("/Resource") or item.logical_id
+            name = shorten_path(item.construct_path) or item.logical_id
             return f"{shorten_middle(name, 30)} {word}"
         counts = Counter(word for word, _ in self.items)
         return ", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked"

@@ -19,7 +19,12 @@ _PATH_LENGTH: Final = 80
 _VALUE_LENGTH: Final = 48
 _TEXT_LENGTH: Final = 300
 """Reasons and errors often end with the fix, so they may wrap."""
-_UPDATE_LABELS: Final = {"changed": ", changed again", "raised": ", raised", "reminder": ", still open"}
+_UPDATE_LABELS: Final = {
+    "expired": ", its acceptance or ignore rule expired or ended",
+    "changed": ", changed again",
+    "raised": ", raised",
+    "reminder": ", still open",
+}
 _CERTAINTY_LABELS: Final = {"exact": "By", "operation": "Probably by", "resource only": "Possibly by"}
 
 
@@ -152,11 +157,17 @@ def _format_change(entry: Mapping[str, Any]) -> str:
         if values := [whole] if whole else entry.get(verb):
             more = len(values) - 1 + entry.get(f"{verb}More", 0)
             # The path of a list element can end with its whole value.
-            value = "" if values[0].strip('"') in path else f" {_excerpt(values[0])}"
+            value = "" if values[0].strip('"') in path else f" {_excerpt_whole(values[0])}"
             parts.append(f"{verb}{value}" + (f" and {more:,} more" if more else ""))
     return f"{path}: {'; '.join(parts)}" if parts else path
 
 
-def _excerpt(text: str, start: int = 0) -> str:
-    end = start + _VALUE_LENGTH
+def _excerpt_whole(text: str) -> str:
+    """Shorten an added or removed value. A policy is shown from its first statement."""
+    statement = re.search(r'"(Effect|(Not)?(Action|Principal))":', text) if text[_VALUE_LENGTH:] else None
+    return _excerpt(text, statement.start() if statement else 0, 2 * _VALUE_LENGTH)
+
+
+def _excerpt(text: str, start: int, length: int = _VALUE_LENGTH) -> str:
+    end = start + length
     return f"{'...' if start else ''}{text[start:end]}{'...' if text[end:] else ''}"

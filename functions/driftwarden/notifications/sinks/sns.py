@@ -6,13 +6,14 @@ Requests are retried, because a duplicate alert is better than a lost one.
 from __future__ import annotations
 
 import hashlib
+import logging
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, format_aws_error, get_error_code
 from driftwarden.core.errors import ConfigurationError, NoSubscriber, PublishError
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.reports.storage.s3 import AWS_ERRORS
@@ -21,6 +22,8 @@ _NUMERIC_ATTRIBUTES: Final = frozenset({"exitStatus"})
 _ARN_FIELDS: Final = 6
 _MAX_OWNER_LENGTH: Final = 100
 _TOPIC_NOT_FOUND_CODES: Final = frozenset({"NotFound", "NotFoundException"})
+
+log = logging.getLogger(__name__)
 
 
 def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
@@ -129,16 +132,18 @@ def is_confirmed(subscription: Mapping[str, str]) -> bool:
 
 @contextmanager
 def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
-    """Publish in the block unless the topic has no subscriber. It counts as sent only if one was listed."""
+    """Publish in the block unless the topic has no subscriber."""
     try:
         has_subscriber = any(map(is_confirmed, iter_subscriptions(clients, topic_arn)))
     except AWS_ERRORS as error:
         # A failed check must not keep the alert from the subscribers that the topic may have.
         yield
-        raise NoSubscriber(
-            f"The alert was published, but stays due: could not list the subscribers of {topic_arn} "
-            f"({format_aws_error(error)}). Check that the role may call sns:ListSubscriptionsByTopic."
-        ) from error
+        problem = f"could not list the subscribers of {topic_arn} ({format_aws_error(error)})"
+        if get_error_code(error) not in ACCESS_DENIED_CODES:
+            raise NoSubscriber(f"The alert was published, but stays due: {problem}.") from error
+        # A denial lasts, so every scan would repeat the alert.
+        log.warning("The alert counts as sent, but %s. Allow sns:ListSubscriptionsByTopic.", problem)
+        return
     if not has_subscriber:
         raise NoSubscriber(
             f"The topic {topic_arn} has no confirmed subscriber, so the alert stays due. "

@@ -46,7 +46,7 @@ class StateMachineArns:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionInfo:
-    """The result of DescribeExecution. `cause` is set if the execution was stopped."""
+    """The result of DescribeExecution. `cause` and `stopped_at` are set if the execution was stopped."""
 
     arn: str
     machine: str
@@ -55,6 +55,7 @@ class ExecutionInfo:
     started_at: datetime
     input: dict[str, Any]
     cause: str = ""
+    stopped_at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,6 +118,7 @@ class ExecutionVerifier:
             started_at=result["startDate"],
             input=_parse_object(result.get("input")),
             cause=str(result.get("cause") or ""),
+            stopped_at=result.get("stopDate"),
         )
 
     def require_state(self, execution: str, *names: str) -> EnteredState:

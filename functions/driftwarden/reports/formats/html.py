@@ -11,7 +11,6 @@ from driftwarden.core.exit_codes import is_fully_compared
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Finding, GapCause, Kind, ResourceResult, Source
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, Outcome, SeverityLevel
 from driftwarden.reports.display import (
     format_actor,
@@ -55,7 +54,7 @@ def render(
         "report.html.j2",
         index_url=index_url,
         other_findings=[
-            escape_controls(f"{finding.level.value}: {finding.logical_id} {finding.path}")
+            f"{finding.level.value}: {finding.logical_id} {finding.path}"
             for finding in open_findings
             if finding.type and finding.key not in shown
         ],
@@ -65,14 +64,14 @@ def render(
         counts=[(level.value, counts[level]) for level in SeverityLevel],
         uncompared=sum(len(scan.uncompared) for scan in scans),
         total=len(findings),
-        types=sorted({escape_controls(finding.resource_type) for finding in findings}),
+        types=sorted({finding.resource_type for finding in findings}),
         stacks=[_build_stack_context(scan) for scan in scans],
     )
 
 
 def _format_title(scans: Sequence[ScanReport]) -> str:
     if len(scans) == 1:
-        return escape_controls(f"{scans[0].stack} ({scans[0].region})")
+        return f"{scans[0].stack} ({scans[0].region})"
     return f"{len(scans)} stacks"
 
 
@@ -80,12 +79,10 @@ def _build_stack_context(scan: ScanReport) -> dict[str, Any]:
     shown, summaries = summarize_children(sort_findings(scan.findings))
     summary, css_class = _summarize(scan)
     return {
-        "name": escape_controls(scan.stack),
-        "region": escape_controls(scan.region),
+        "scan": scan,
         "summary": summary,
         "css_class": css_class,
         "rows": [_build_row_context(scan, finding) for finding in shown],
-        "source": scan.source.value,
         "groups": list(_build_groups(scan, summaries)),
     }
 
@@ -108,20 +105,15 @@ def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     identifiers = defaultdict(str, scan.get_identifiers(finding))
     steps = StackCommands.from_scan_report(scan).iter_remediation_steps([finding])
     return {
+        "finding": finding,
         "key": scan.get_key(finding),
-        "id": finding.id,
-        "level": finding.severity.level.value,
         "age": _format_age(finding.status) if finding.status else "",
         "actor": format_actor(finding),
-        "logical_id": escape_controls(finding.logical_id),
-        "type": escape_controls(finding.resource_type),
-        "physical_id": escape_controls(identifiers["physicalId"]),
-        "construct_path": escape_controls(identifiers["constructPath"]),
+        "physical_id": identifiers["physicalId"],
+        "construct_path": identifiers["constructPath"],
         "console_url": identifiers["consoleUrl"] if is_console_url(identifiers["consoleUrl"]) else "",
-        "next_steps": [(escape_controls(step.text), escape_controls(step.command)) for step in steps],
+        "next_steps": [(step.text, step.command) for step in steps],
         "path": format_path(finding.path),
-        "kind": finding.kind.value,
-        "reason": escape_controls(finding.severity.reason),
         "rule_ids": format_rule_ids(finding),
         "sides": list(_build_diff(finding)) if finding.kind is not Kind.DELETED else [],
     }
@@ -188,4 +180,4 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, 
     )
     for title, entries, is_open in groups:
         if entries:
-            yield {"title": title, "entries": list(map(escape_controls, entries)), "open": is_open}
+            yield {"title": title, "entries": entries, "open": is_open}

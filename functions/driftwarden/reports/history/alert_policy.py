@@ -17,7 +17,13 @@ from typing import Final, Literal, TypeAlias
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.model import AlertedStatus, FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import (
+    SUPPRESSED_STATES,
+    AlertedStatus,
+    FindingHistory,
+    FindingState,
+    TrackedFinding,
+)
 
 AlertTrigger: TypeAlias = Literal["new", "changed", "accepted", "resolved", "persisting"]
 ReminderIntervals: TypeAlias = Mapping[SeverityLevel, timedelta]
@@ -31,7 +37,6 @@ REMINDER_INTERVALS: Final[ReminderIntervals] = {
 }
 MAX_DEFERRAL: Final = timedelta(hours=1)
 """Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
-_SUPPRESSED_STATES: Final = (FindingState.ACCEPTED, FindingState.IGNORED)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,14 +83,14 @@ class AlertableChanges:
     def accepted(self) -> tuple[TrackedFinding, ...]:
         """The findings to announce as accepted or ignored, whether or not they were alerted as open."""
         noticed = {notice.fingerprint for notice in self.notices}
-        findings = {f.key: f for f in self.closed if f.state in _SUPPRESSED_STATES}
+        findings = {f.key: f for f in self.closed if f.state in SUPPRESSED_STATES}
         findings |= {f.key: f for f in self.suppressed if f.fingerprint in noticed}
         return tuple(sorted(findings.values(), key=lambda finding: finding.level.rank))
 
     @property
     def ended(self) -> tuple[TrackedFinding, ...]:
         """The closed findings that are not in `accepted`."""
-        return tuple(finding for finding in self.closed if finding.state not in _SUPPRESSED_STATES)
+        return tuple(finding for finding in self.closed if finding.state not in SUPPRESSED_STATES)
 
     @property
     def other_notices(self) -> tuple[Notice, ...]:

@@ -28,6 +28,7 @@ from driftwarden.reports.history.model import (
     FLAPPING_THRESHOLD,
     FLAPPING_WINDOW,
     SCAN_FAILURE_ID,
+    SUPPRESSED_STATES,
     FindingHistory,
     FindingState,
     TrackedFinding,
@@ -58,6 +59,11 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         for finding in _extract_findings(evidence)
         if not _requires_full_scan(previous.get(finding.key), document)
     }
+    for old in before.suppressed:
+        if (new := seen.get(old.key)) and new.state is FindingState.NEW and new.digest == old.digest:
+            # Nobody made a new edit, so the finding keeps its age and author.
+            first = old.first_seen
+            seen[old.key] = replace(new, was_suppressed=True, first_seen=first, since=first, who=old.who)
     for key, finding in seen.items():
         # Only a scan sends alerts, so one is held only if the next scan is certain to be in time.
         if finding.awaits_deployment and has_elapsed(finding.first_seen, now, max_hold):
@@ -104,6 +110,19 @@ def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding])
         elif stored is None or stored.since <= finding.last_seen:
             findings[finding.key] = finding
     return history.model_copy(update={"findings": list(findings.values())})
+
+
+def restore_suppressed(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """List the findings that version 0.2.0 closed as suppressed, with their times and the scan's reasons."""
+    closed = {f.key: f for f in history.findings if f.state in SUPPRESSED_STATES}
+    if history.logged or not closed:
+        return history
+    suppressed = [
+        replace(finding, first_seen=origin.first_seen, since=origin.since, who=origin.who)
+        for finding in _list_suppressed(history, evidence)
+        if (origin := closed.get(finding.key))
+    ]
+    return history.model_copy(update={"suppressed": suppressed})
 
 
 def close_if_destroyed(history: FindingHistory) -> FindingHistory:
@@ -219,6 +238,7 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         delivered=previous.delivered,
         unknown_fields=previous.unknown_fields,
         who=previous.who if state is FindingState.PERSISTING else None,
+        was_suppressed=previous.was_suppressed and state is FindingState.PERSISTING,
     )
 
 

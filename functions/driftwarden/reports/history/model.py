@@ -46,6 +46,7 @@ class FindingState(StrEnum):
 OPEN_STATES: Final = frozenset(
     {FindingState.NEW, FindingState.CHANGED, FindingState.PERSISTING, FindingState.UNKNOWN}
 )
+SUPPRESSED_STATES: Final = frozenset({FindingState.ACCEPTED, FindingState.IGNORED})
 END_REASONS: Final = {
     FindingState.RESOLVED: "the live value matches the expected value again",
     FindingState.REVERTED: "a revert restored the expected value",
@@ -117,6 +118,7 @@ class TrackedFinding:
         awaits_deployment: Its first alert can wait for another stack's deployment, which may explain it.
         suppression: For an accepted or ignored finding: by whom, why and until when. Version 0.2.0 did not
             store it.
+        was_suppressed: It opened because its acceptance or ignore rule ended, not because of an edit.
         release: The release that last rated it; empty for 0.2.0.
         alerted: The finding as of its last alert; None if it was never alerted, or its end was alerted.
         unconfirmed_by: Id of a scan or revert whose notification may have made `alerted` outdated.
@@ -146,6 +148,7 @@ class TrackedFinding:
     awaits_deployment: bool = False
     expectation: Annotated[Expectation, Record()] | None = None
     suppression: StoredSuppression | None = None
+    was_suppressed: bool = False
     release: str = ""
     alerted: Annotated[AlertedStatus, Record()] | None = None
     unconfirmed_by: str = ""

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from driftwarden.reports.history.event import EventType, format_event
 from driftwarden.reports.history.lifecycle import close_if_destroyed
-from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import SUPPRESSED_STATES, FindingHistory, FindingState, TrackedFinding
 
 
 def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFinding] = ()) -> FindingHistory:
@@ -46,7 +46,7 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
 
 
 def _get_status(finding: TrackedFinding) -> EventType:
-    if finding.state in (FindingState.ACCEPTED, FindingState.IGNORED):
+    if finding.state in SUPPRESSED_STATES:
         return EventType(finding.state.value)
     return EventType.OPENED if finding.is_open else EventType.ENDED
 
