@@ -97,6 +97,11 @@ def fail_operation(operation: str, message: str) -> Callable[[LeakHarness, pytes
     return prepare
 
 
+def list_all_findings(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
+    """An email lists only a few findings, which may be those without a secret."""
+    patch.setattr("driftwarden.notifications.alert.text._MAX_NEW_FINDINGS", 1000)
+
+
 UNRESOLVED = f"not db://u:{make_canary('said')}@h"
 RESOLVED = f"not {WHOLE}, {SECURE} or {MEMBER}"
 REPORT_SITE = "reports/builder.py:build_scan_report"
@@ -149,7 +154,9 @@ CHANNELS = {
         ("secrets/findings.py:_redact_value",),
     ),
     "stored-report": OutputChannel(invoke_scanner("s3 "), (FINDING_SITE, REPORT_SITE)),
-    "alert-email": OutputChannel(invoke_scanner("scan: email"), (FINDING_SITE, REPORT_SITE)),
+    "alert-email": OutputChannel(
+        invoke_scanner("scan: email"), (FINDING_SITE, REPORT_SITE), prepare=list_all_findings
+    ),
     "alert-json": OutputChannel(
         invoke_scanner("scan: sqs", "scan: https", "scan: lambda"), (FINDING_SITE, REPORT_SITE)
     ),
