@@ -33,6 +33,7 @@ def main() -> None:
         progress.print_step("Run the scanners now instead of waiting for their schedule")
         walkthrough.scan([ORDERS, *samples.stacks], has_drift=True)
         progress.print_step("List what is drifted now")
+        progress.print_detail("The demo never runs the scanners of Archive and the fleet, and status says so")
         progress.print_detail(walkthrough.run_cli("status"))
         progress.print_step("Save the HTML report")
         walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
