@@ -157,7 +157,8 @@ def test_invalid_state_prints_single_line_error(run: CliRunner, body: bytes) -> 
     put_state("Shop", {}, body=body)
     result = run("drift", "Shop")
     assert result.status == 1
-    (error,) = result.err.splitlines()
+    coverage, error = result.err.splitlines()
+    assert coverage.startswith("Covered ")
     assert error.startswith("error: ")
     assert "Traceback" not in result.err
 
