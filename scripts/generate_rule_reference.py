@@ -24,13 +24,14 @@ Each finding names its rule. Use that id to [change a severity](exceptions.md#ch
 
 | Severity | Meaning |
 | --- | --- |
-| critical | Public access or full control is granted, or audit logging is off |
+| critical | Public access or full control is granted, audit logging is off, or a cluster is decrypted |
 | high | A protection is disabled, access is wider, or other code runs |
 | medium | Behaviour, availability or auditing is affected |
 | low | The change is cosmetic or stricter than the template |
 
 - A rule matches the unsafe direction of a change. The opposite change is low, and its reason says what
   happened. A change that only its names show to be stricter, such as an added log setting, is medium.
+  So are enabling a key or trigger, an upgrade, and deleting only a credential from a script.
 - Where no direction is safe, as when one role replaces another, the rule says why.
 - A change with several parts gets the highest severity among them. A masked or unknown value is never taken
   to be stricter.
@@ -49,7 +50,7 @@ _BUCKET: Final = "`S3::BucketPolicy`"
 _GROUP: Final = "`EC2::SecurityGroup*`"
 _ANY: Final = "`*`"
 _CODED_RULES: Final = {
-    "A-ACCOUNT": (_ANY, "Only the live value names an account or organization that is not trusted"),
+    "A-ACCOUNT": (_ANY, "An account or organization that is not trusted is new, except in a narrower grant"),
     "A-ADMIN": (_IDENTITY, "All actions are allowed on all resources, or such a managed policy is attached"),
     "A-DATA": (_IDENTITY, "An action that reads data is allowed on all resources"),
     "A-DENY": (

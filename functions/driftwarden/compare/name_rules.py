@@ -158,6 +158,9 @@ PLACEMENT = re.compile(
 )
 """Placement and platform lists that services fill in when the template omits them."""
 
+PASSWORD_KEY = re.compile(r"(?!encrypted)[\w.-]*password", re.IGNORECASE)
+"""Keys that AWS never adds to a map. Glue returns a declared `PASSWORD` as `ENCRYPTED_PASSWORD`."""
+
 SECURITY_GROUPS = re.compile(r"(SecurityGroup(s|Ids)|GroupSet)$")
 """Security group lists. A resource that declares none gets exactly one: the VPC's default group."""
 

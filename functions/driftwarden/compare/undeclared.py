@@ -91,9 +91,8 @@ class UndeclaredFinder:
             elif key in prop.shape.properties:
                 if not is_renamed_field(prop, state, key):
                     yield from self.find_at(child, aws, value)
-            elif (
-                not (prop.shape.properties or is_deeply_empty(value))
-                and prop.pattern in prop.rules.never_defaulted
+            elif not (prop.shape.properties or is_deeply_empty(value)) and (
+                prop.pattern in prop.rules.never_defaulted or name_rules.PASSWORD_KEY.fullmatch(key)
             ):
                 yield Difference(path=child.path, live=value)
 

@@ -128,9 +128,8 @@ class StackEvaluator:
 
     def _decide(self, result: ResourceScanResult, difference: Difference) -> Difference:
         record, baseline = result.record, result.resolved_baseline
-        severity = self._classifier.classify(
-            difference, record.resource_type, baseline.values if baseline else record.properties
-        )
+        declared = baseline.values if baseline else record.properties
+        severity = self._classifier.classify(difference, record.resource_type, declared, result.differences)
         # An earlier version of a rotated secret is rated where it is found.
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
         if is_minor and baseline and exposes_credential(difference, baseline, record):

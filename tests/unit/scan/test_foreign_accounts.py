@@ -76,9 +76,18 @@ def test_new_account_is_critical_unless_trusted(target: str, before: Any, after:
         ("SSM::Parameter Value", "a", "202612251300"),
         ("SQS::Queue Tags", [{"Key": "owner", "Value": "a"}], [{"Key": "owner", "Value": QUEUE}]),
         ("KMS::Key KeyPolicy", OWN, policy("Deny", {"AWS": OTHER})),
+        ("KMS::Key KeyPolicy", policy("Allow", "*"), policy("Allow", {"AWS": OTHER})),
+        ("Lambda::Permission Principal", "*", OTHER),
+        (
+            "KMS::Key KeyPolicy",
+            OWN,
+            policy("Deny", "*", Condition={"StringNotEquals": {"aws:PrincipalOrgID": "o-abcdefghij"}}),
+        ),
     ],
 )
-def test_known_denied_or_merely_mentioned_account_is_not(target: str, before: Any, after: Any) -> None:
+def test_already_admitted_denied_or_merely_mentioned_account_is_not(
+    target: str, before: Any, after: Any
+) -> None:
     assert "A-ACCOUNT" not in list_rules(target, before, after)
 
 

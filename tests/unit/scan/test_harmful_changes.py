@@ -79,6 +79,28 @@ def test_only_a_new_plaintext_credential_is_high(deployed: Any, live: Any, is_ne
     assert SECRET not in repr(report)
 
 
+@pytest.mark.parametrize(("key", "rules"), [("PASSWORD", ["S-PLAINTEXT"]), ("JDBC_ENFORCE_SSL", [])])
+def test_password_added_to_a_map_is_reported_without_a_snapshot(key: str, rules: list[str]) -> None:
+    declared, live = (
+        {"ConnectionInput": {"ConnectionProperties": {"USERNAME": "app", **added}}}
+        for added in ({}, {key: SECRET})
+    )
+    (report,) = scan_offline(
+        (make_record("Glue::Connection", declared), live), strict=True, undeclared="drift"
+    )
+    assert [finding.severity.rule for finding in report.findings] == rules
+    assert SECRET not in repr(report)
+
+
+@pytest.mark.parametrize(("key", "is_high"), [("1234abcd-12ab-34cd-56ef-1234567890ab", False), ("", True)])
+def test_queue_that_moves_to_a_kms_key_is_still_encrypted(key: str, is_high: bool) -> None:
+    record = make_record("SQS::Queue", {"SqsManagedSseEnabled": True, "KmsMasterKeyId": ""})
+    (report,) = scan_offline((record, {"SqsManagedSseEnabled": False, "KmsMasterKeyId": key}))
+    assert {finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding in report.findings} == {
+        is_high
+    }
+
+
 @pytest.mark.parametrize(
     ("kind", "path", "default", "harmful", "level"),
     [

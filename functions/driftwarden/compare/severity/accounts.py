@@ -35,6 +35,8 @@ _ACCOUNT: Final = re.compile(r"(\d{12}|o-[a-z0-9]+)(?:/.*)?")
 """An account or organization id. It counts only under a field whose name says that it is one."""
 _ACCOUNT_FIELD: Final = re.compile(r"account|owner|principal|org|(?:user|registry|catalog)id", re.IGNORECASE)
 _LABEL_FIELD: Final = re.compile(r"\w*(?:tags|description|comment)", re.IGNORECASE)
+_GRANT_RULES: Final = ("A-NARROW", "P-RES-PUB", "P-RES-SVC")
+"""These are low for a narrower grant. An account that it names had access before."""
 
 
 def escalate_foreign_account(
@@ -53,7 +55,14 @@ def escalate_foreign_account(
         or _LABEL_FIELD.fullmatch(str(difference.path[0]))
     ):
         return severity
-    foreign = {*_find_accounts(to_plain_text(difference.live), str(difference.path[-1]))}.difference(trusted)
+    live, field = to_plain_text(difference.live), str(difference.path[-1])
+    if severity.level is SeverityLevel.LOW and severity.rule in _GRANT_RULES:
+        # A Deny that exempts only another account locks the owner out. An organization may be the owner's.
+        exempt = (
+            pair for item in extract_statements(live) if not is_allow(item) for pair in iter_exemptions(item)
+        )
+        live = [{key: values} for key, values in exempt if "org" not in key]
+    foreign = {*_find_accounts(live, field)}.difference(trusted)
     whole = difference.parent or difference
     if not foreign or foreign <= {*_find_accounts(to_plain_text(whole.expected), str(whole.path[-1]))}:
         return severity

@@ -26,6 +26,7 @@ from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
 from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.trails import classify_selectors
+from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel
@@ -65,8 +66,18 @@ class StackClassifier:
         self._access_tags = _collect_access_tags(records.values())
         self._trusted = trusted
 
-    def classify(self, difference: Difference, resource_type: str, declared: Properties) -> Severity:
-        """Return the built-in severity. `declared` are all expected properties of the resource."""
+    def classify(
+        self,
+        difference: Difference,
+        resource_type: str,
+        declared: Properties,
+        others: Iterable[Difference] = (),
+    ) -> Severity:
+        """Return the built-in severity, given the resource's expected properties and other differences."""
+        if difference.path == ("SqsManagedSseEnabled",):
+            # SQS turns its own encryption off when a queue gets a KMS key.
+            keys = (item for item in others if item.path == ("KmsMasterKeyId",) and not is_unset(item.live))
+            difference = next(keys, difference)
         if difference.kind is Kind.DELETED:
             return classify_deletion(resource_type, to_plain_text(declared))
         # Children and copies of rotated secrets are rated where they are found.

@@ -17,6 +17,7 @@ from driftwarden.core.model import ABSENT, Path
 _MAX_DEPTH: Final = 40
 _PARAMETER_FIELDS: Final = frozenset({"ParameterName", "ParameterValue"})
 _OPTION_FIELDS: Final = frozenset({"Namespace", "OptionName", "Value"})
+_IDENTITY_SUFFIXES: Final = ("Name", "Id", "Type", "Key", "Path", "Pattern", "Port", "Method")
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +55,9 @@ def split_change(change: Difference) -> list[LeafChange]:
         # An empty object can be a choice, such as the WAF action `Block: {}`. An empty list is not.
         if not all(side in (ABSENT, None, "", []) for side in (recorded, live))
     ]
+    # Leaves are pooled by path, so opposite changes to two elements of a list would cancel out.
+    for pair in _pair_elements(change.expected, change.live, change.path):
+        leaf_changes += split_change(pair)
     return leaf_changes or [LeafChange(change.path, change.expected, change.live)]
 
 
@@ -63,6 +67,26 @@ def split_document(leaf: LeafChange) -> list[LeafChange]:
     if not (isinstance(before, Mapping | list) and isinstance(after, Mapping | list)):
         return []
     return split_change(Difference(path=leaf.path, expected=before, live=after))
+
+
+def _pair_elements(before: Any, after: Any, path: Path) -> Iterator[Difference]:
+    """Yield each edited element as a list of its own, if several elements of its list differ."""
+    if isinstance(before, Mapping) and isinstance(after, Mapping) and len(path) < _MAX_DEPTH:
+        for key, item in after.items():
+            yield from _pair_elements(before.get(key), item, (*path, str(key)))
+    elif isinstance(before, list) and isinstance(after, list) and len(path) < _MAX_DEPTH:
+        lost, new = find_unmatched(before, after, eq)
+        if len(lost) == len(new) == 1:
+            yield from _pair_elements(lost[0], new[0], (*path, "*"))
+        elif len(old := {_get_identity(item): item for item in lost}) == len(lost):
+            for item in new:
+                if (identity := _get_identity(item)) and identity in old:
+                    yield Difference(path=path, expected=[old[identity]], live=[item])
+
+
+def _get_identity(element: Any) -> frozenset[str]:
+    fields = element.items() if isinstance(element, Mapping) else ()
+    return frozenset(f"{key}={value}" for key, value in fields if str(key).endswith(_IDENTITY_SUFFIXES))
 
 
 def _find_additions(before: Any, after: Any, path: Path) -> Iterator[Path]:

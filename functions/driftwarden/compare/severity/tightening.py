@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 from driftwarden.compare.severity import triggers
@@ -18,7 +20,7 @@ from driftwarden.compare.severity.inference import (
 )
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
-from driftwarden.compare.severity.rule import BuiltinRule, matches_types
+from driftwarden.compare.severity.rule import BuiltinRule, build_severity, matches_types
 from driftwarden.compare.severity.values import is_masked, is_narrower, is_unset, to_text
 from driftwarden.core.model import Path, Severity, SeverityLevel
 from driftwarden.resources.schema import Shape, get_schema
@@ -64,17 +66,22 @@ _SCALES: Final = (
     "scan_on_push continuous_scan",
     "six_hours one_hour fifteen_minutes",
     "daily continuous",
-    "block_new_sharing block_all_sharing",
+    "unblocked block_new_sharing block_all_sharing",
     "off block_ingress block_bidirectional",
     "consolidated_billing all",
 )
 """The keywords of `_CONTROL_TYPES`, each scale from the weakest to the strictest."""
 _STRICTER_NUMBERS: Final = {"threshold": triggers.increases, "limit": triggers.decreases}
 """A guardrail's grounding threshold, and the request limit of a WAF rule."""
-_SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
-_SECRET_REFERENCE: Final = Severity(
-    level=SeverityLevel.MEDIUM, reason="a variable refers to a secret", rule="G5"
+_LIFETIME: Final = compile_words("(?:session_duration|duration(?:_in)?_seconds|validity(?:_days)?)$")
+_SCRIPT: Final = compile_words("(?:user_data|zip_file|code|content|commands?|build_spec|script)$")
+_CREDENTIAL_LINE: Final = re.compile(
+    r"""(?im)^ *(?:export )?\w*(?:password|secret|token|(?:api|access)_?key) *[=:] *["']?[^\s$`;(]{8,}$\n?"""
 )
+"""A line that only assigns a literal to a variable that is named like a credential."""
+_UNRANKED_RULES: Final = ("B-ENGINE", "B-SCHED", "B-ZERO", "E-KMS-OFF")
+"""Their opposite, such as enabling a key or a trigger, is neither unsafe nor stricter."""
+_SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
 _VERBS: Final = (
     (triggers.becomes_set | triggers.is_added, "added"),
     (triggers.becomes_unset | triggers.is_removed, "removed"),
@@ -93,21 +100,28 @@ def classify_tightening(
     if is_masked(before) or is_masked(after) or any(rule.when.is_one_way(before, after) for rule in rules):
         return None
     if _refers_to_secret(leaf):
-        return _SECRET_REFERENCE
+        return build_severity("G5", SeverityLevel.MEDIUM, "a variable refers to a secret")
+    if _only_removes_credentials(leaf):
+        return build_severity("G5", SeverityLevel.MEDIUM, "a credential was removed from code")
     path = leaf.added_at or leaf.path
     known = _get_schema_prefix(resource_type, path)
     # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
     name = ".".join([str(step) for step in known if step != "*"][-2:]) or "the resource"
-    verb = next((verb for trigger, verb in _VERBS if trigger(before, after)), "tightened")
+    verb = next((verb for trigger, verb in _VERBS if trigger(before, after)), "changed")
     subject = name if known == path and "*" not in path[-1:] else f"an entry of {name}"
     reason = f"stricter than the template: {subject} was {verb}"
     if opposite := next((rule for rule in rules if rule.when.is_one_way(after, before)), None):
-        return Severity(level=SeverityLevel.LOW, reason=reason, rule=opposite.id)
+        neutral = build_severity(opposite.id, SeverityLevel.MEDIUM, f"{subject} was {verb}")
+        return (
+            neutral
+            if opposite.id in _UNRANKED_RULES
+            else build_severity(opposite.id, SeverityLevel.LOW, reason)
+        )
     is_free_text = known != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf) or shortens_retention(leaf)
     if _is_safer_text(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
-        return Severity(level=SeverityLevel.MEDIUM, reason=reason, rule="G5")
+        return build_severity("G5", SeverityLevel.MEDIUM, reason)
     return None
 
 
@@ -120,7 +134,8 @@ def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
     if is_control and _CONTROL_LIST.search(added):
         return not _PERMISSIVE.search(get_keyword(leaf.after))
     is_revoked = is_unset(leaf.after) and not leaf.is_cleared and _GRANT.search(names)
-    if is_revoked or _SAFEGUARD.search(added) or (is_control and _strengthens_control(leaf)):
+    is_shorter = _LIFETIME.search(names) and triggers.decreases(leaf.before, leaf.after)
+    if is_revoked or is_shorter or _SAFEGUARD.search(added) or (is_control and _strengthens_control(leaf)):
         return True
     if is_narrower(leaf.before, leaf.after) and "/" in leaf.before and "*" not in leaf.before:
         # The address ranges of a security service can also be those that it blocks.
@@ -144,6 +159,17 @@ def _is_safer_text(leaf: LeafChange) -> bool:
     text = to_text(leaf.before)
     is_anchored = leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{text}$"
     return is_anchored or (text != (bare := re.sub(r"^(\w+://)[^/@]+@", r"\1", text)) and leaf.after == bare)
+
+
+def _only_removes_credentials(leaf: LeafChange) -> bool:
+    """Match a script, plain or in Base64, that differs only by the credentials that it no longer assigns."""
+    before, after = to_text(leaf.before), to_text(leaf.after)
+    with suppress(ValueError):
+        before, after = (b64decode(text, validate=True).decode() for text in (before, after))
+    rest, count = _CREDENTIAL_LINE.subn("", before)
+    return bool(
+        count and rest.strip() == after.strip() and _SCRIPT.search(to_snake_case(map(str, leaf.path)))
+    )
 
 
 def _refers_to_secret(leaf: LeafChange) -> bool:

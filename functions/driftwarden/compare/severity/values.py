@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from fnmatch import fnmatchcase
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
@@ -36,7 +37,9 @@ def to_text(value: Any) -> str:
 
 
 def parse_number(value: Any) -> float | None:
-    """Convert a number or numeric string to a float. Return None for other values."""
+    """Convert a number, a numeric string or a duration such as `PT1H30M` (to minutes). Otherwise None."""
+    if isinstance(value, str) and (match := re.fullmatch(r"PT(?:(\d+)H)?(?:(\d+)M)?", value)):
+        return 60 * float(match[1] or 0) + float(match[2] or 0)
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
     try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from base64 import b64encode
 from dataclasses import replace
 from itertools import permutations
 from typing import Any
@@ -77,6 +78,7 @@ def make_rule(action: str, **statement: Any) -> dict[str, Any]:
 
 BLOCK = make_rule("Block", Name="Common")
 MANAGEMENT = {"Field": "eventCategory", "Equals": ["Management"]}
+CREDENTIAL = "export DB_PASSWORD=q8Zr-41vLx0-Tt7b\n"
 ALL_PORTS = {"IpProtocol": "tcp", "FromPort": "***", "ToPort": "***", "CidrIp": "0.0.0.0/0"}
 
 
@@ -134,6 +136,22 @@ ALL_PORTS = {"IpProtocol": "tcp", "FromPort": "***", "ToPort": "***", "CidrIp": 
             {"IgnorePublicAcls": True},
         ),
         ("S3::BucketPolicy", "PolicyDocument.Statement", [], [DENY, {**ALLOW, "Action": "s3:PutObject"}]),
+        (
+            "ECS::TaskDefinition",
+            "ContainerDefinitions",
+            [{"Name": "a", "Privileged": False}, {"Name": "b", "Privileged": True}],
+            [{"Name": "a", "Privileged": True}, {"Name": "b", "Privileged": False}],
+        ),
+        (
+            "Bedrock::Guardrail",
+            "ContentPolicyConfig.FiltersConfig",
+            [{"Type": "HATE", "InputStrength": "LOW"}, {"Type": "SEXUAL", "InputStrength": "MEDIUM"}],
+            [{"Type": "HATE", "InputStrength": "HIGH"}, {"Type": "SEXUAL", "InputStrength": "LOW"}],
+        ),
+        ("EKS::Cluster", "Logging.ClusterLogging.EnabledTypes", [{"Type": "audit"}], [{"Type": "api"}]),
+        ("EC2::Instance", "UserData", f"{CREDENTIAL}start", "start\ncurl example.com"),
+        ("EC2::Instance", "UserData", "TOKEN=$(verify-host)\nstart", "start"),
+        ("SSO::PermissionSet", "SessionDuration", "PT45M", "PT2H"),
         # Masked values
         ("CloudTrail::Trail", "IsLogging", "***", False),
         ("CloudTrail::Trail", "EventSelectors", "***", [{"ReadWriteType": "All"}]),
@@ -151,6 +169,24 @@ ALL_PORTS = {"IpProtocol": "tcp", "FromPort": "***", "ToPort": "***", "CidrIp": 
 )
 def test_change_that_may_weaken_stays_high(kind: str, path: str, before: Any, after: Any) -> None:
     assert classify(kind, path, before, after).level.is_at_least(SeverityLevel.HIGH)
+
+
+@pytest.mark.parametrize("is_encoded", [False, True])
+def test_deleting_only_a_credential_from_a_script_is_medium(is_encoded: bool) -> None:
+    scripts = [f"#!/bin/sh\n{line}start\n" for line in (CREDENTIAL, "")]
+    before, after = (b64encode(text.encode()).decode() if is_encoded else text for text in scripts)
+    found = classify("EC2::Instance", "UserData", before, after)
+    assert (found.level.value, found.reason) == ("medium", "a credential was removed from code")
+
+
+def test_shorter_session_is_stricter() -> None:
+    found = classify("SSO::PermissionSet", "SessionDuration", "PT2H", "PT45M")
+    assert found.reason == "stricter than the template: SessionDuration was lowered"
+
+
+def test_enabled_trigger_is_not_called_stricter() -> None:
+    found = classify("Events::Rule", "State", "DISABLED", "ENABLED")
+    assert (found.level.value, found.reason) == ("medium", "State was turned on")
 
 
 @pytest.mark.parametrize(("action", "level"), [("allow", "low"), ("deny", "high")])

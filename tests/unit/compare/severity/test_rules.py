@@ -74,8 +74,9 @@ def test_weakened_setting_has_expected_severity(
 
 
 # Reversing these changes matches a rule too, so the result is not "stricter than the template".
-UNDIRECTED_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
-REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in UNDIRECTED_RULES]
+UNDIRECTED_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "E-KEY-AWS")
+UNRANKED_RULES = ("B-ENGINE", "B-SCHED", "B-ZERO", "E-KMS-OFF")
+REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in (*UNDIRECTED_RULES, *UNRANKED_RULES)]
 
 
 @pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), REVERSIBLE_CASES, ids=str)

@@ -145,7 +145,15 @@ RULES: Final = (
     BuiltinRule(
         id="D-TTL",
         types="DynamoDB::*",
-        paths="TimeToLiveSpecification",
+        paths="TimeToLiveSpecification.Enabled",
+        when=triggers.turns_on,
+        level=SeverityLevel.HIGH,
+        reason="TTL changed: items may be deleted",
+    ),
+    BuiltinRule(
+        id="D-TTL",
+        types="DynamoDB::*",
+        paths="TimeToLiveSpecification.AttributeName",
         when=triggers.gains_value,
         level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",

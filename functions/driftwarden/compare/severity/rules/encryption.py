@@ -88,6 +88,15 @@ RULES: Final = (
     ),
     BuiltinRule(
         id="E-REST-OFF",
+        types="Redshift::Cluster OpenSearchService::Domain Elasticsearch::Domain",
+        paths="Encrypted EncryptionAtRestOptions.Enabled",
+        when=triggers.turns_off,
+        level=SeverityLevel.CRITICAL,
+        reason="the cluster's data and snapshots are not encrypted",
+        controls="Redshift.10 OpenSearch.1",
+    ),
+    BuiltinRule(
+        id="E-REST-OFF",
         types="*",
         paths=(
             "**.SqsManagedSseEnabled **.StorageEncrypted **.Encrypted **.AtRestEncryptionEnabled "
@@ -97,7 +106,7 @@ RULES: Final = (
         when=triggers.turns_off,
         level=SeverityLevel.HIGH,
         reason="encryption at rest is disabled",
-        controls="SQS.1 RDS.3 RDS.27 EFS.1 Redshift.10 DynamoDB.3 DocumentDB.1 Neptune.1 OpenSearch.1",
+        controls="SQS.1 RDS.3 RDS.27 EFS.1 DynamoDB.3 DocumentDB.1 Neptune.1",
     ),
     BuiltinRule(
         id="E-REST-OFF",

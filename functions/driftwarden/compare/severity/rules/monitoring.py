@@ -101,7 +101,7 @@ RULES: Final = (
         id="L-AUDIT",
         types="EKS::Cluster OpenSearchService::Domain AmazonMQ::Broker NetworkFirewall::LoggingConfiguration",
         paths="Logging.**.Type LogPublishingOptions.AUDIT_LOGS Logs.Audit LoggingConfiguration.**.LogType",
-        when=triggers.becomes_unset | triggers.turns_off,
+        when=triggers.becomes_unset | triggers.turns_off | triggers.changes_from("audit"),
         level=SeverityLevel.HIGH,
         reason="audit logging is disabled",
     ),

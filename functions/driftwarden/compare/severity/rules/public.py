@@ -19,6 +19,14 @@ RULES: Final = (
         controls="S3.8 CIS-2.1.4",
     ),
     BuiltinRule(
+        id="P-PAB",
+        types="S3::AccessPoint",
+        paths="PublicAccessBlockConfiguration.*",
+        when=triggers.turns_off,
+        level=SeverityLevel.CRITICAL,
+        reason="the access point no longer blocks public access",
+    ),
+    BuiltinRule(
         id="P-S3-OWN",
         types="S3::Bucket",
         paths="OwnershipControls.**",
