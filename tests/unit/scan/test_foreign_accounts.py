@@ -101,7 +101,9 @@ def test_second_account_beside_a_known_one_is_critical() -> None:
 
 @pytest.mark.parametrize(("operator", "is_admitted"), [("StringEquals", True), ("StringNotEquals", False)])
 def test_account_that_a_grant_excludes_is_not_critical(operator: str, is_admitted: bool) -> None:
-    edited = policy("Allow", {"AWS": "111122223333"}, Condition={operator: {"aws:SourceAccount": OTHER}})
+    edited = policy(
+        "Allow", {"Service": "sns.amazonaws.com"}, Condition={operator: {"aws:SourceAccount": OTHER}}
+    )
     assert ("A-ACCOUNT" in list_rules("KMS::Key KeyPolicy", OWN, edited)) is is_admitted
 
 

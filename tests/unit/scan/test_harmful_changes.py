@@ -153,7 +153,7 @@ def test_deleted_security_service_or_vault_is_critical(kind: str) -> None:
         ("DMS::Endpoint", "DatabaseName", '"shop"', '"public"'),
         ("DMS::Endpoint", "SslMode", '"none"', '"require"'),
         ("Lightsail::Database", "PubliclyAccessible", "true", "false"),
-        ("S3::AccessPoint", "PublicAccessBlockConfiguration.BlockPublicPolicy", "false", "true"),
+        ("S3::MultiRegionAccessPoint", "PublicAccessBlockConfiguration.BlockPublicPolicy", "false", "true"),
         ("RDS::DBCluster", "CopyTagsToSnapshot", "true", "false"),
         ("RDS::DBCluster", "PreferredBackupWindow", '"01:00-02:00"', '"03:00-04:00"'),
         ("AutoScaling::AutoScalingGroup", "NewInstancesProtectedFromScaleIn", "true", "false"),

@@ -16,6 +16,7 @@ _KEY_PATHS: Final = (
     "**.KmsKeyId **.KMSKeyId **.KmsMasterKeyId **.KMSMasterKeyId **.KMSMasterKeyID **.KmsKeyArn **.KmsKey "
     "**.KMSKeyArn **.KmsKeyIdentifier"
 )
+_WEAK_CERTIFICATE: Final = triggers.becomes("RSA_1024", "rds-ca-2015", "rds-ca-2019")
 _TLS_RANKS: Final[Mapping[str, int]] = {"ssl": 0, "1.0": 1, "1.1": 2, "1.2": 3, "1.3": 4}
 
 
@@ -223,7 +224,11 @@ RULES: Final = (
         id="E-CERT",
         types="CertificateManager::Certificate RDS::DBInstance DocDB::DBInstance",
         paths="KeyAlgorithm CACertificateIdentifier",
-        when=triggers.becomes("RSA_1024", "rds-ca-2015", "rds-ca-2019"),
+        # AWS chooses an undeclared value, and `rds-ca-2019` was once its default.
+        when=triggers.Trigger(
+            f"is declared and {_WEAK_CERTIFICATE.description}",
+            lambda old, new: not is_unset(old) and _WEAK_CERTIFICATE(old, new),
+        ),
         level=SeverityLevel.HIGH,
         reason="the certificate is weak or has expired",
     ),
