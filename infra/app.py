@@ -51,8 +51,9 @@ def build_app(app: cdk.App) -> DriftwardenStack:
     fleets = FleetsStack(app, config=config, shared=main_stack)
     # The emulator has no stack sets.
     if name != "local" and not list_stack_set_targets(config).is_empty:
-        stack_sets = StackSetsStack(app, config=config, member=member, forwarding=forwarding)
-        stack_sets.add_stack_dependency(main_stack)
+        stack_sets = StackSetsStack(
+            app, config=config, shared=main_stack, member=member, forwarding=forwarding
+        )
         # A new schedule can start a run at once, which needs the roles.
         fleets.add_stack_dependency(stack_sets)
     return main_stack

@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Sequence, Set
+from concurrent.futures import ThreadPoolExecutor
 from fnmatch import fnmatchcase
+from functools import partial
+from itertools import compress
 from typing import Final
 
+import click
+
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import get_error_message
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.deployment import translate_aws_errors
+from driftwarden.fleet.reverts import list_parents
+from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.scan.attribution.events import get_event_region
 from infra.config.layout import is_whole_organization, list_stack_set_targets
 from infra.config.models import DeploymentConfig, ScheduledFleet
@@ -21,6 +29,7 @@ def resolve_parameters(clients: Clients, config: DeploymentConfig) -> dict[str, 
 
     Raises:
         ConfigurationError: This account cannot deploy to the organization, or a request failed.
+        GateError: The units of this account could not be looked up.
     """
     targets, values = list_stack_set_targets(config), {}
     if config.organization_id:
@@ -28,21 +37,61 @@ def resolve_parameters(clients: Clients, config: DeploymentConfig) -> dict[str, 
     if any(map(is_whole_organization, (targets.readers, targets.reverters, targets.forwarders))):
         with translate_aws_errors("find the organization's root"):
             values["RootId"] = clients.retrying_client("organizations").list_roots()["Roots"][0]["Id"]
+    if targets.reverters:
+        values["HubReverts"] = "yes" if _is_opted_in(clients, config.fleets) else "no"
     if not targets.forwards_hub:
         return values
+    try:
+        return values | _resolve_regions(clients, config.event_watched_fleets)
+    except ConfigurationError as error:
+        if targets.forwarders:
+            raise
+        # CloudFormation keeps the previous value, and a region without the rule keeps its scheduled scans.
+        click.echo(f"{error} The regions that forward change events stay as they are.", err=True)
+        return values
+
+
+def _is_opted_in(clients: Clients, fleets: Iterable[ScheduledFleet]) -> bool:
+    """Return whether this account is in both the `units` and the `revert_units` of a fleet."""
+    parents = list_parents(clients, clients.account_id)
+    return any(
+        parents.intersection(fleet.revert_units) and parents.intersection(fleet.units or parents)
+        for fleet in fleets
+    )
+
+
+def _resolve_regions(clients: Clients, fleets: Sequence[ScheduledFleet]) -> dict[str, str]:
+    """Return the regions in which this account and the organization's accounts get the forwarding rule."""
     with translate_aws_errors("list the enabled regions"):
         regions = clients.retrying_client("ec2").describe_regions()["Regions"]
-    enabled = {region["RegionName"]: region.get("OptInStatus") == "opted-in" for region in regions}
-    fleets = [fleet for fleet in config.fleets if fleet.watch_events]
-    if targets.forwarders:
-        members = (fleet for fleet in fleets if fleet.organization_id)
-        values["MemberRegions"] = ",".join(_select_regions(members, enabled, clients.region))
-    # A self-managed stack set needs another trust policy for each opt-in region.
-    default = {name: False for name, is_opt_in in enabled.items() if not is_opt_in}
-    own = _select_regions(
-        (f for f in fleets if f.organization_id or not f.is_remote), default, clients.region
-    )
-    return values | {"HubRegions": ",".join(name for name in own if name != clients.region)}
+    enabled = {region["RegionName"] for region in regions}
+    default = {region["RegionName"] for region in regions if region.get("OptInStatus") != "opted-in"}
+    select = partial(_select_regions, hub_region=clients.region)
+    own = select((f for f in fleets if f.organization_id or not f.is_remote), default, default)
+    with ThreadPoolExecutor(len(own)) as pool:
+        denied = set(compress(own, pool.map(partial(_is_denied, clients, "list_stacks"), own)))
+    if denied:
+        click.echo(f"A service control policy denies {', '.join(sorted(denied))}.", err=True)
+    # A self-managed stack set needs another trust policy for each opt-in region, including its own.
+    is_possible = clients.region in default and not _is_denied(clients, "list_stack_sets", clients.region)
+    others = [name for name in own if is_possible and name not in {*denied, clients.region}]
+    click.echo(f"Other regions of this account that forward change events: {', '.join(others) or 'none'}")
+    values = {"HubRegions": ",".join(others)}
+    if members := [fleet for fleet in fleets if fleet.organization_id]:
+        values["MemberRegions"] = ",".join(select(members, enabled, default - denied))
+    return values
+
+
+def _is_denied(clients: Clients, operation: str, region: str) -> bool:
+    """Return whether a service control policy denies a CloudFormation request.
+
+    Other errors give False, because the CDK deploys with its own roles.
+    """
+    try:
+        getattr(clients.retrying_client("cloudformation", region), operation)()
+    except AWS_ERRORS as error:
+        return "service control policy" in get_error_message(error)
+    return False
 
 
 def _check_organization(clients: Clients, organization_id: str) -> str:
@@ -68,17 +117,14 @@ def _check_organization(clients: Clients, organization_id: str) -> str:
 
 
 def _select_regions(
-    fleets: Iterable[ScheduledFleet], enabled: Mapping[str, bool], hub_region: str
+    fleets: Iterable[ScheduledFleet], enabled: Set[str], usual: Set[str], *, hub_region: str
 ) -> list[str]:
     """Return the regions that forward events, starting with the one that has the events of IAM.
 
-    A pattern selects no opt-in region, because a failure there stops the automatic deployment to a new
-    account. `enabled` has the regions of this account, and whether each is opt-in.
+    A fleet can name any `enabled` region. Its patterns select only the `usual` ones, because one failed
+    region stops the automatic deployment to a new account.
     """
     patterns = {pattern for fleet in fleets for pattern in fleet.regions}
-    selected = (
-        name
-        for name, is_opt_in in enabled.items()
-        if name in patterns or (not is_opt_in and any(fnmatchcase(name, pattern) for pattern in patterns))
-    )
-    return list(dict.fromkeys([get_event_region("AWS::IAM::Role", hub_region), *sorted(selected)]))
+    matched = {name for name in usual if any(fnmatchcase(name, pattern) for pattern in patterns)}
+    selected = sorted(matched | patterns.intersection(enabled))
+    return list(dict.fromkeys([get_event_region("AWS::IAM::Role", hub_region), *selected]))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
@@ -18,8 +18,8 @@ from infra.iam.cloudformation import ALL_STACKS_ARN
 from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.reads import create_shared_read_policies
 from infra.iam.scanner import STATE_JUSTIFICATION, get_state_arns
-from infra.iam.self_protection import ProtectedResources, deny_own_resources
-from infra.shared.context import FunctionResources
+from infra.iam.self_protection import ProtectedResources, deny_member_resources, deny_own_resources
+from infra.shared.context import DeploymentResources, FunctionResources
 from infra.shared.function import HandlerFunction
 
 
@@ -44,18 +44,10 @@ def grant_stack_access(
         for policy in reads:
             policy.attach_to_role(handler.role)
         configure_stacks(scope, handler, config, shared, can_write=handler is executor)
-    protected = ProtectedResources(
-        name=cdk.Stack.of(scope).stack_name,
-        reports=shared.reports.bucket_arn,
-        control=shared.control.bucket_arn,
-        access_logs=shared.access_logs.bucket_arn,
-        key=shared.key.key_arn,
-    )
-    own_denies = list(deny_own_resources(protected))
-    for statement in (*approval_iam.build_lock_statements(stacks), *own_denies):
+    name = cdk.Stack.of(scope).stack_name
+    for statement in (*approval_iam.build_lock_statements(stacks), *_deny_deployment(name, shared)):
         executor.role.add_to_policy(statement)
-    local_tables = [table for table in config.tables if not table.is_remote]
-    denied = (*own_denies, approval_iam.deny_state_changes(local_tables, shared.defaults))
+    denied = build_revert_denies(name, shared, config)
     if fleets := [fleet for fleet in config.fleets if fleet.revert]:
         planner.role.add_to_policy(approval_iam.allow_report_listing(shared.reports.bucket_arn))
         FleetAccess(scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied)
@@ -66,6 +58,29 @@ def grant_stack_access(
     # The planner cannot assume the role. It only checks plans against the role's grants.
     planner.function.add_environment("WRITER_ROLE_ARN", writer.role.role_arn)
     return writer.role.role_arn
+
+
+def build_revert_denies(
+    name: str, resources: DeploymentResources, config: DeploymentConfig
+) -> list[iam.PolicyStatement]:
+    """Return the denies of every revert role in the deployment's account. `name` is the gate's stack."""
+    local_tables = [table for table in config.tables if not table.is_remote]
+    return [
+        *_deny_deployment(name, resources),
+        deny_member_resources(),
+        approval_iam.deny_state_changes(local_tables, config.defaults),
+    ]
+
+
+def _deny_deployment(name: str, resources: DeploymentResources) -> Iterator[iam.PolicyStatement]:
+    protected = ProtectedResources(
+        name=name,
+        reports=resources.reports.bucket_arn,
+        control=resources.control.bucket_arn,
+        access_logs=resources.access_logs.bucket_arn,
+        key=resources.key.key_arn,
+    )
+    return deny_own_resources(protected)
 
 
 def _suppress_nag_findings(

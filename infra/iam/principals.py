@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
@@ -18,6 +20,23 @@ def create_service_principal(service: str) -> iam.ServicePrincipal:
     operator = "StringEquals" if service in _SERVICES_WITH_SOURCE_ACCOUNT else "StringEqualsIfExists"
     return iam.ServicePrincipal(
         f"{service}.amazonaws.com", conditions={operator: {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}}
+    )
+
+
+def create_hub_principal(
+    account: str, deployment: str, purposes: Iterable[str], conditions: Mapping[str, str]
+) -> iam.IPrincipal:
+    """Match the deployment's roles in `account` that may assume the role by their own policy.
+
+    Their session names must be for one of `purposes`. `conditions` are further keys and their exact values.
+    """
+    hub = f"arn:{cdk.Aws.PARTITION}:iam::{account}"
+    return iam.ArnPrincipal(f"{hub}:root").with_conditions(
+        {
+            "StringEquals": conditions,
+            "ArnLike": {"aws:PrincipalArn": f"{hub}:role/{deployment}-*"},
+            "StringLike": {"sts:RoleSessionName": [f"driftwarden-{purpose}-*" for purpose in purposes]},
+        }
     )
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
+from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
 from infra.iam.cloudformation import (
     get_control_locks_arn,
@@ -15,12 +16,14 @@ from infra.iam.cloudformation import (
     get_state_unconfirmed_arn,
 )
 from infra.iam.names import build_name_pattern
+from infra.iam.reads import READ_POLICY_NAME
 
 _OWN_ARN_PATTERNS = (
     "lambda:{here}:function:{generated}",
     "lambda:{here}:layer:{name}*",
     "sqs:{here}:{generated}",
     "events:{here}:rule/{generated}",
+    "events:{here}:event-bus/{generated}",
     "iam::{account}:policy/{generated}",
     "scheduler:{here}:schedule/*/{generated}",
     "cloudwatch:{here}:alarm:{generated}",
@@ -107,6 +110,20 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
         effect=iam.Effect.DENY,
         not_actions=["kms:Decrypt", "kms:GenerateDataKey"],
         resources=[protected.key],
+    )
+
+
+def deny_member_resources(policies: Iterable[iam.ManagedPolicy] = ()) -> iam.PolicyStatement:
+    """Deny changes to the member roles, their read policies, `policies` and the rule that forwards events."""
+    roles = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
+    # The reader role can be in another stack. CloudFormation puts the logical id into a policy's name.
+    reads = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:policy/*-{READ_POLICY_NAME}*"
+    rule = f"arn:{cdk.Aws.PARTITION}:events:*:{cdk.Aws.ACCOUNT_ID}:rule/{FORWARDING_RULE}"
+    return iam.PolicyStatement(
+        sid="DenyMemberResources",
+        effect=iam.Effect.DENY,
+        actions=["events:*", "iam:*"],
+        resources=[roles, reads, rule, *(policy.managed_policy_arn for policy in policies)],
     )
 
 

@@ -109,18 +109,14 @@ class ChangeEventPipeline(Construct):
                 "ArnLike": {"aws:PrincipalArn": get_member_role_arn(f"{FORWARDER_ROLE_PREFIX}*")},
             }
         name = get_changes_queue_name(self._shared.defaults)
+        allow = {"Effect": "Allow", "Action": "events:PutEvents", "Resource": get_event_bus_arn(name)}
+        # PutTargets in another region can check the bus policy even within one account
+        # (ministryofjustice/modernisation-platform-environments, pull request 19002).
         statements = [
-            {
-                "Sid": sid,
-                "Effect": "Allow",
-                "Principal": "*",
-                "Action": "events:PutEvents",
-                "Resource": get_event_bus_arn(name),
-                "Condition": condition,
-            }
-            for sid, condition in senders.items()
+            {"Sid": "OwnRegions", **allow, "Principal": {"AWS": iam.AccountRootPrincipal().arn}},
+            *({"Sid": sid, **allow, "Principal": "*", "Condition": when} for sid, when in senders.items()),
         ]
-        policy = {"Version": "2012-10-17", "Statement": statements} if statements else None
+        policy = {"Version": "2012-10-17", "Statement": statements}
         bus = events.CfnEventBus(self, "Bus", name=name, policy=policy)
         return events.EventBus.from_event_bus_name(self, "ImportedBus", bus.ref)
 

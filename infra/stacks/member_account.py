@@ -10,19 +10,21 @@ from collections.abc import Iterable, Sequence
 from typing import cast
 
 import aws_cdk as cdk
+import jsii
 from aws_cdk import aws_iam as iam
-from constructs import Construct
+from constructs import Construct, IConstruct
 
 from driftwarden.fleet.deployment import MEMBER_STACK
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME
-from driftwarden.scan.change_events.delivery import FORWARDING_RULE
 from infra.config.grants import ReadGrants
 from infra.config.models import DeploymentConfig
 from infra.config.tables import StackTable
 from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
-from infra.iam.reads import READ_POLICY_NAME, create_default_read_policies
+from infra.iam.principals import create_hub_principal
+from infra.iam.reads import create_default_read_policies
 from infra.iam.revert import grant_account_writes
+from infra.iam.self_protection import deny_member_resources
 from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH
 
 
@@ -79,7 +81,7 @@ class MemberStack(cdk.Stack):
         imports = self._add_opt_in_condition(
             "ImportFindings", "Whether findings are imported into Security Hub here."
         )
-        _apply_condition(imports, grant_security_hub_import(self, reader))
+        apply_condition(imports, grant_security_hub_import(self, reader))
 
     def _add_organization_parameter(self) -> str:
         """Return the value of `aws:PrincipalOrgID`. An empty parameter omits that condition key."""
@@ -112,21 +114,12 @@ class MemberStack(cdk.Stack):
 
     def _create_role(self, name: str, description: str, purposes: Iterable[str]) -> iam.Role:
         """Create a role that only the deployment's roles can assume, with session names for `purposes`."""
-        hub = f"arn:{cdk.Aws.PARTITION}:iam::{self._hub}"
         return iam.Role(
             self,
             name,
             role_name=name,
             description=f"Driftwarden: {description}",
-            assumed_by=iam.ArnPrincipal(f"{hub}:root").with_conditions(
-                {
-                    "StringEquals": self._trust_conditions,
-                    "ArnLike": {"aws:PrincipalArn": f"{hub}:role/{self._deployment}-*"},
-                    "StringLike": {
-                        "sts:RoleSessionName": [f"driftwarden-{purpose}-*" for purpose in purposes]
-                    },
-                }
-            ),
+            assumed_by=create_hub_principal(self._hub, self._deployment, purposes, self._trust_conditions),
         )
 
     def _trust_cli_users(self, role: iam.Role) -> None:
@@ -165,7 +158,7 @@ class MemberStack(cdk.Stack):
         requested = self._add_opt_in_condition(
             "AllowReverts", "Whether to create a role for approved reverts."
         )
-        # In the hub, this role could change the gate. The gate creates its own, which cannot.
+        # In the hub, this role could change the gate. The hub has its own, which cannot.
         # With a plain Ref, the CDK's validation takes the condition to be always false and warns.
         is_member = cdk.Fn.condition_not(cdk.Fn.condition_equals(cdk.Fn.sub("${AWS::AccountId}"), self._hub))
         enabled = cdk.CfnCondition(
@@ -175,26 +168,22 @@ class MemberStack(cdk.Stack):
         )
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
         writes = grant_account_writes(self, role, tables, self._state_bucket_arn)
-        role.add_to_policy(_deny_own_resources(writes))
-        _apply_condition(enabled, role, *writes)
+        role.add_to_policy(deny_member_resources(writes))
+        apply_condition(enabled, role, *writes)
 
 
-def _apply_condition(condition: cdk.CfnCondition, *constructs: Construct) -> None:
+def apply_condition(condition: cdk.CfnCondition, *constructs: Construct) -> None:
+    """Create the resources of the constructs only if the condition holds."""
+    # An aspect also reaches the overflow policies, which a role creates during synthesis.
     for construct in constructs:
-        for part in construct.node.find_all():
-            if isinstance(part, cdk.CfnResource):
-                part.cfn_options.condition = condition
+        cdk.Aspects.of(construct).add(_ConditionAspect(condition))
 
 
-def _deny_own_resources(policies: Sequence[iam.ManagedPolicy]) -> iam.PolicyStatement:
-    """Prevent changes to Driftwarden's own roles, their policies and the rule that forwards events."""
-    arn_pattern = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
-    # The reader role can be in another stack. CloudFormation puts the logical id into a policy's name.
-    reads = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:policy/*-{READ_POLICY_NAME}*"
-    rule = f"arn:{cdk.Aws.PARTITION}:events:*:{cdk.Aws.ACCOUNT_ID}:rule/{FORWARDING_RULE}"
-    return iam.PolicyStatement(
-        sid="DenyOwnResources",
-        effect=iam.Effect.DENY,
-        actions=["events:*", "iam:*"],
-        resources=[arn_pattern, reads, rule, *(policy.managed_policy_arn for policy in policies)],
-    )
+@jsii.implements(cdk.IAspect)
+class _ConditionAspect:
+    def __init__(self, condition: cdk.CfnCondition) -> None:
+        self._condition = condition
+
+    def visit(self, node: IConstruct) -> None:
+        if isinstance(node, cdk.CfnResource):
+            node.cfn_options.condition = self._condition

@@ -10,13 +10,19 @@ from typing import Any, Final, cast
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_s3_assets as assets
+from constructs import Construct
 
 from driftwarden.fleet.deployment import MEMBER_STACK
+from driftwarden.fleet.reverts import REVERT_ROLE_NAME
 from driftwarden.scan.change_events.delivery import FORWARDING_RULE
+from infra.approval.stack_access import build_revert_denies
 from infra.config.layout import get_members_stack_name, is_whole_organization, list_stack_set_targets
 from infra.config.models import DeploymentConfig
+from infra.iam.fleet_reader import list_local_bucket_arns
 from infra.iam.nag import suppress_all_resources, suppress_findings, suppress_wildcard_arns
-from infra.iam.principals import create_service_principal
+from infra.iam.principals import create_hub_principal, create_service_principal
+from infra.iam.revert import grant_account_writes
+from infra.shared.context import DeploymentResources
 from infra.stacks.base import DeploymentStack
 from infra.stacks.forwarding import (
     FORWARDING_STACK,
@@ -24,7 +30,8 @@ from infra.stacks.forwarding import (
     create_forwarder_role,
     get_changes_bus_arn,
 )
-from infra.stacks.member_account import add_member_template
+from infra.stacks.main import DriftwardenStack
+from infra.stacks.member_account import add_member_template, apply_condition
 
 _OPERATION_PREFERENCES: Final = cdk.CfnStackSet.OperationPreferencesProperty(
     # A suspended account or a denied region must not roll back all others. Fleet runs report both.
@@ -52,6 +59,7 @@ class StackSetsStack(DeploymentStack):
         scope: cdk.App,
         *,
         config: DeploymentConfig,
+        shared: DriftwardenStack,
         member: cdk.Stack | None,
         forwarding: cdk.Stack | None,
     ) -> None:
@@ -63,6 +71,7 @@ class StackSetsStack(DeploymentStack):
             description="Driftwarden: stack sets for other accounts and regions",
         )
         self._config = config
+        self.add_stack_dependency(shared)
         targets = list_stack_set_targets(config)
         if member and targets.readers:
             self._add_readers(member, targets.readers)
@@ -73,6 +82,7 @@ class StackSetsStack(DeploymentStack):
                 targets.reverters,
                 AllowReverts="yes",
             )
+            self._add_hub_reverter(shared.import_resources_into(self))
         if forwarding:
             self._add_forwarding(_synthesize(forwarding).read_text(encoding="utf-8"), targets.forwarders)
 
@@ -86,6 +96,27 @@ class StackSetsStack(DeploymentStack):
         self._add_role_stack_set(
             "Reader", member, parents, ImportFindings="yes" if imports else "no", CliPrincipalArns=principals
         )
+
+    def _add_hub_reverter(self, resources: DeploymentResources) -> None:
+        """Create the revert role of this account, if it opted in. It cannot change the deployment."""
+        defaults, scope = self._config.defaults, Construct(self, "HubReverter")
+        external_id = {"sts:ExternalId": defaults.external_id}
+        role = iam.Role(
+            scope,
+            "Role",
+            role_name=REVERT_ROLE_NAME,
+            description="Driftwarden: applies approved reverts",
+            assumed_by=create_hub_principal(
+                cdk.Aws.ACCOUNT_ID, defaults.deployment, ("gate", "revert"), external_id
+            ),
+        )
+        fleets = [fleet for fleet in self._config.fleets if fleet.revert_units]
+        grant_account_writes(scope, role, fleets, *list_local_bucket_arns(fleets))
+        for statement in build_revert_denies(defaults.deployment, resources, self._config):
+            role.add_to_policy(statement)
+        value = self._add_parameter("HubReverts", "yes if this account is below revert_units.", "no")
+        is_enabled = cdk.Fn.condition_equals(value, "yes")
+        apply_condition(cdk.CfnCondition(self, "HasHubReverter", expression=is_enabled), scope)
 
     def _add_role_stack_set(
         self, name: str, template: cdk.Stack, parents: list[str], **parameters: str

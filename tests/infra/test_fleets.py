@@ -233,7 +233,8 @@ def test_every_setting_reaches_the_definition() -> None:
 
 def test_forwarded_events_reach_the_scanner_one_at_a_time(fleets: SynthesizedApp) -> None:
     (bus,) = fleets.find_resources("AWS::Events::EventBus").values()
-    (statement,) = bus["Policy"]["Statement"]
+    own_regions, statement = bus["Policy"]["Statement"]
+    assert own_regions["Principal"]["AWS"]["Fn::Join"][1][-2:] == [{"Ref": "AWS::AccountId"}, ":root"]
     assert statement["Condition"]["StringEquals"] == {"aws:PrincipalAccount": ["444455556666"]}
     own, forwarded = sorted(fleets.find_resources("AWS::Events::Rule").values(), key=len)
     assert "EventBusName" in forwarded

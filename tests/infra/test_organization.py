@@ -7,7 +7,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import aws_cdk as cdk
 import pytest
+from aws_cdk import aws_iam as iam
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
@@ -17,11 +19,14 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment import has_own_name
 from infra.config.models import load_config
+from infra.iam.reads import READ_POLICY_NAME
 from infra.manage import describe_stack_set_changes, review_permissions
 from infra.stack_set_parameters import resolve_parameters
 from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
+from infra.stacks.member_account import apply_condition
+from infra.stacks.quotas import MAX_POLICIES_PER_ROLE
 from tests.infra.conftest import SynthesizedApp, synthesize
-from tests.infra.simulator import ALLOWED, Request, SimulatedRole
+from tests.infra.simulator import ALLOWED, EXPLICITLY_DENIED, REGION, Request, SimulatedRole
 from tests.support.cli import use_fake_credentials
 
 ConfigWriter = Callable[[str], Path]
@@ -113,7 +118,7 @@ class TestDeployment:
 
     def test_only_the_forwarders_of_the_organization_can_send_events(self, app: SynthesizedApp) -> None:
         (bus,) = app.find_resources("AWS::Events::EventBus").values()
-        (statement,) = bus["Policy"]["Statement"]
+        _, statement = bus["Policy"]["Statement"]
         assert statement["Condition"]["StringEquals"] == {"aws:PrincipalOrgID": ORGANIZATION}
         (role,) = (
             r
@@ -122,6 +127,27 @@ class TestDeployment:
         )
         prefix = role["Properties"]["RoleName"]["Fn::Join"][1][0]
         assert f":role/{prefix}*" in json.dumps(statement["Condition"]["ArnLike"])
+
+    def test_revert_role_of_the_hub_cannot_change_the_deployment(self, app: SynthesizedApp) -> None:
+        own = [resource for name, resource in app.resources.items() if name.startswith("HubReverter")]
+        assert {resource["Condition"] for resource in own} == {"HasHubReverter"}
+        assert '"RoleName": "driftwarden-reverter"' in json.dumps(own)
+        roles, events = f"arn:aws:iam::{HUB}:role", f"arn:aws:events:{REGION}:{HUB}"
+        requests = [
+            Request("iam:UpdateRole", f"{roles}/Shop-Api"),
+            Request("events:PutRule", f"{events}:rule/Shop-Nightly"),
+            Request("iam:UpdateRole", f"{roles}/Driftwarden-GateExecutorRole"),
+            Request("iam:UpdateRole", f"{roles}/driftwarden-reverter"),
+            Request("events:PutRule", f"arn:aws:events:us-east-1:{HUB}:rule/driftwarden-forward"),
+            Request("events:UpdateEventBus", f"{events}:event-bus/Driftwarden-changes"),
+        ]
+        decisions = SimulatedRole(app.path.parent, "HubReverterRole").decide(*requests)
+        assert decisions == [ALLOWED] * 2 + [EXPLICITLY_DENIED] * 4
+
+    def test_reader_role_keeps_a_managed_policy_free_for_settings(self, app: SynthesizedApp) -> None:
+        """A schema refresh must fail here, and not in a deployment with many `secrets`."""
+        resources = json.loads(read_template(app, "member"))["Resources"]
+        assert sum(name.startswith(READ_POLICY_NAME) for name in resources) < MAX_POLICIES_PER_ROLE
 
     def test_cdk_nag_and_cfn_lint_find_nothing(self, app: SynthesizedApp) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.
@@ -154,6 +180,22 @@ def test_more_named_accounts_than_fit_get_the_advice_to_name_the_organization(
         synthesize(write_config(build_named_accounts(1500) + "watch_events = true"), tmp_path / "out")
     assert "event bus policy" in str(error.value)
     assert all("set organization_id" in line for line in str(error.value).splitlines())
+
+
+@pytest.mark.slow
+def test_overflow_policies_of_an_optional_role_are_optional_too(tmp_path: Path) -> None:
+    app = cdk.App(outdir=str(tmp_path), builtin_cloud_formation_validation=False)
+    stack = cdk.Stack(app, "Member")
+    role = iam.Role(stack, "Role", assumed_by=iam.AccountRootPrincipal())
+    for sid in "ABC":
+        buckets = [f"arn:aws:s3:::{sid * 50}{number}" for number in range(70)]
+        role.add_to_policy(iam.PolicyStatement(sid=sid, actions=["s3:ListBucket"], resources=buckets))
+    apply_condition(
+        cdk.CfnCondition(stack, "IsOn", expression=cdk.Fn.condition_equals(stack.region, "a")), role
+    )
+    resources = app.synth().get_stack_by_name("Member").template["Resources"].values()
+    assert "AWS::IAM::ManagedPolicy" in {resource["Type"] for resource in resources}
+    assert {resource.get("Condition") for resource in resources} == {"IsOn"}
 
 
 def test_each_step_of_a_sharded_run_gets_a_valid_event() -> None:
@@ -212,7 +254,12 @@ class TestMakeDeploy:
             "DescribeRegions": {"Regions": [{"RegionName": k, "OptInStatus": v} for k, v in regions.items()]},
         }
 
-        def call(_client: Any, operation: str, _params: Any) -> Any:
+        def call(client: Any, operation: str, params: Any) -> Any:
+            if (operation, client.meta.region_name) in responses.get("denied", ()):
+                message = "User is not authorized with an explicit deny in a service control policy"
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, operation)
+            if operation == "ListParents":
+                return {"Parents": [{"Id": UNIT if params["ChildId"] == HUB else "r-ab12"}]}
             if not responses.get(operation):
                 raise ClientError({"Error": {"Code": "ValidationError", "Message": "no"}}, operation)
             return responses[operation]
@@ -243,6 +290,51 @@ class TestMakeDeploy:
         del responses["DescribeOrganization"]
         config = load_config(write_config('[[fleets]]\nname = "here"\nregions = ["eu-west-1"]'))
         assert resolve_parameters(Clients(), config) == {"HubRegions": "us-east-1"}
+
+    def test_regions_that_a_service_control_policy_denies_are_skipped_unless_members_name_them(
+        self, write_config: ConfigWriter, responses: dict[str, Any], capsys: pytest.CaptureFixture[str]
+    ) -> None:
+        responses["denied"] = [("ListStacks", "eu-west-2"), ("ListStacks", "us-west-2")]
+        config = load_config(write_config(f'{FLEET}regions = ["*", "us-west-2"]'))
+        values = resolve_parameters(Clients(), config)
+        assert values["HubRegions"] == "us-east-1"
+        assert values["MemberRegions"] == "us-east-1,eu-west-1,us-west-2"
+        assert "denies eu-west-2, us-west-2" in capsys.readouterr().err
+
+    @pytest.mark.parametrize(
+        ("region", "changes", "expected"),
+        [
+            ("eu-west-1", {"denied": [("ListStackSets", "eu-west-1")]}, {"HubRegions": ""}),
+            ("eu-west-1", {"DescribeRegions": None}, {}),
+            ("eu-south-1", {}, {"HubRegions": ""}),
+        ],
+    )
+    def test_a_fleet_of_one_account_deploys_where_forwarding_is_impossible(
+        self,
+        write_config: ConfigWriter,
+        responses: dict[str, Any],
+        region: str,
+        changes: dict[str, Any],
+        expected: dict[str, str],
+    ) -> None:
+        responses.update(changes)
+        config = load_config(write_config('[[fleets]]\nname = "here"'))
+        assert resolve_parameters(Clients(region=region), config) == expected
+
+    @pytest.mark.parametrize(
+        ("units", "expected"),
+        [
+            (f'revert_units = ["{UNIT}"]', "yes"),
+            ('revert_units = ["r-ab12"]', "yes"),
+            ('revert_units = ["ou-ab12-others11"]', "no"),
+            ('revert_units = ["r-ab12"]\nunits = ["ou-ab12-others11"]', "no"),
+        ],
+    )
+    def test_hub_gets_a_revert_role_only_if_its_unit_opted_in(
+        self, write_config: ConfigWriter, units: str, expected: str
+    ) -> None:
+        config = load_config(write_config(f"{FLEET}revert = true\n{units}"))
+        assert resolve_parameters(Clients(), config)["HubReverts"] == expected
 
     @pytest.mark.parametrize(
         ("changes", "message"),
