@@ -164,6 +164,7 @@ def test_filters_by_time_finding_and_construct_path(monkeypatch: pytest.MonkeyPa
     ranges = [("--since", day, "--until", day), ("--since", before), ("--until", before), ("--since", after)]
     assert [len(run_history(*options)) for options in ranges] == [2, 2, 0, 0]
     assert "2026-01-31" in invoke_cli_without_capsys("history", "--since", "2026-13-01").err
+    assert invoke_cli_without_capsys("history", "--since", after, "--until", before).status == 1
 
 
 @pytest.mark.parametrize("forged", [{"event": "approved"}, {"stack": "Billing"}, {"occurredAt": "never"}])

@@ -9,6 +9,7 @@ from typing import Final
 
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.table import format_table
+from driftwarden.core.errors import UsageError
 from driftwarden.core.model import StackId
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.filters import StackFilter
@@ -29,6 +30,8 @@ def print_history(
     session: CommandSession, bucket: ReportBucket, selection: StackFilter, since: str, until: str
 ) -> int:
     """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes."""
+    if until and since[: len(until)] > until:
+        raise UsageError("--since is later than --until.")
     if not (selection.names or since or until):
         since = (datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat()
     events = _load_events(session, bucket, selection, since[:10], until[:10] or "~")
