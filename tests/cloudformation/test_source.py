@@ -245,10 +245,10 @@ def test_drift_aware_change_set_is_not_advised_without_a_read_handler(kind: str)
     assert "REVERT_DRIFT" not in format_deletion_advice(stack, f"AWS::{kind}")
 
 
-def test_history_does_not_need_the_template(account: Account) -> None:
+def test_status_does_not_need_the_template(account: Account) -> None:
     account.install_driftwarden()
     account.deploy_queue().template = "Resources: [unclosed"
-    assert account.run("status", "Shop", "--json").reports["stacks"][0]["source"] == "cloudformation"
+    assert account.run("status", "Shop", "--json").reports["unwatched"][0]["source"] == "cloudformation"
 
 
 def test_each_request_to_cloudformation_waits_for_its_quota(
