@@ -13,6 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import deployment_options, source_option, stack_region_option
 from driftwarden.core.advice import format_cli_command
+from driftwarden.core.formatting.names import format_count
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
@@ -71,7 +72,8 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
     elif outcome == "alreadyOpen":
         lines.append(f"The same plan is already awaiting approval: {plan_id}")
     else:
-        counts = f"{response['resources']} resources to revert, {response['removals']} with values to remove"
+        resources = format_count(response["resources"], "resource")
+        counts = f"{resources} to revert, {response['removals']} with values to remove"
         lines.append(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} refused).")
     return _print_result(out, response, *lines, f"Review it: {_format_show_command(plan_id, options)}")
 
