@@ -26,7 +26,9 @@ from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 MASKED_VALUE: Final = mark_redacted(MASK)
 _FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")
 _WORD: Final = re.compile(r"""[^\s"'\\,;=&{}\[\]]+""")
-_NOT_A_CREDENTIAL: Final = re.compile(r".{,5}|\W+|[A-Z_]+|(?i:enabled|disabled|required|optional)|/[\w./-]+")
+_NOT_A_CREDENTIAL: Final = re.compile(
+    r".{,5}|\W+|(?!A[KS]IA)[A-Z_]+|(?i:enabled|disabled|required|optional)|/[\w./-]+"
+)
 """Flags, keywords and parameter names, which are masked only because of the name of their field."""
 _UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
 _CHILD_PATH: Final = ("Child",)

@@ -68,6 +68,7 @@ SECRET = "q8Zr-41vLx0-Tt7b"
         ({}, {"db_password": "arn:aws:secretsmanager:eu-west-1:111122223333:secret:db"}, False),
         ({}, {"db_password": "/shop/db/password"}, False),
         ({}, {"use_token": "true"}, False),
+        ({}, {"id": "AKIA" + "QWERTYUIOPASDFGH"}, True),
     ],
 )
 def test_only_a_new_plaintext_credential_is_high(deployed: Any, live: Any, is_new: bool) -> None:
