@@ -56,12 +56,17 @@ class StackSearch:
             self._skipped = {
                 SourceKind.CLOUDFORMATION: "a state bucket is named; use --source cloudformation"
             }
-        if options["control_bucket"] and SourceKind.CLOUDFORMATION in self._skipped:
+        if options["control_bucket"] and self.is_limited_to_cdkd:
             raise UsageError("--control-bucket requires --source cloudformation.")
         self._stores = {
             SourceKind.CDKD: session.store,
             SourceKind.CLOUDFORMATION: open_source(SourceKind.CLOUDFORMATION, session.clients),
         }
+
+    @property
+    def is_limited_to_cdkd(self) -> bool:
+        """Whether the options exclude CloudFormation."""
+        return SourceKind.CLOUDFORMATION in self._skipped
 
     def get_store(self, kind: SourceKind) -> StackSource:
         """Return a source for lookups. It may lack the acceptances and ignore rules."""
@@ -249,7 +254,7 @@ class StackSearch:
 
     def _build_not_found_error(self, name: str = "") -> StateNotFound:
         messages = [*self.failures.values(), *dict.fromkeys(self._misses)]
-        if name and SourceKind.CLOUDFORMATION not in self._skipped and not is_pattern(name):
+        if name and not self.is_limited_to_cdkd and not is_pattern(name):
             with suppress(StateError):
                 known = {ref.name for ref in self._stores[SourceKind.CLOUDFORMATION].list_stacks()}
                 messages += [suggest_names(name, known, "CloudFormation has")] if known else []

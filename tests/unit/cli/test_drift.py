@@ -10,6 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
+from driftwarden.state.control import ControlStore
 from driftwarden.state.store import StateStore
 from tests.support.cli import CDKD_NOTE
 from tests.unit.cli.conftest import (
@@ -316,14 +317,14 @@ def test_bucket_ignore_rules_apply_and_are_reported(run: CliRunner) -> None:
 def test_ignore_rules_load_concurrently_with_listing(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     _create_drifted_queue()
     barrier = threading.Barrier(2)
-    for name in ("load_ignore_rules", "select"):
-        real = getattr(StateStore, name)
+    for owner, name in ((ControlStore, "load_ignore_rules"), (StateStore, "select")):
+        real = getattr(owner, name)
 
         def wait_for_barrier(*args: Any, real: Any = real, **kwargs: Any) -> Any:
             barrier.wait(60)
             return real(*args, **kwargs)
 
-        monkeypatch.setattr(StateStore, name, wait_for_barrier)
+        monkeypatch.setattr(owner, name, wait_for_barrier)
     assert run("drift", "--json").status == 1
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -53,11 +54,14 @@ def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
         ref = find_resource_stack(search, names[0], resource)
         source = search.open_session(ref.source)
         return print_decisions(source, ref, resource, build_settings(source))
-    if targets := list(filter(identifies_stack, only)):
-        refs = [search.find_owner(targets, names)]
-        search.failures.clear()
-    else:
-        refs = search.select(names, all_stacks=options["every"])
+    with ThreadPoolExecutor(1) as pool:
+        # If the source is known, its ignore rules load while the stacks are listed.
+        loading = pool.submit(build_settings, session) if search.is_limited_to_cdkd else None
+        if targets := list(filter(identifies_stack, only)):
+            refs = [search.find_owner(targets, names)]
+            search.failures.clear()
+        else:
+            refs = search.select(names, all_stacks=options["every"])
     search.print_coverage(refs)
     direction = next((name for name in ("accept", "revert") if options[name]), "")
     if direction or only:
@@ -65,7 +69,7 @@ def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
     groups = []
     for kind in dict.fromkeys(ref.source for ref in refs):
         source = search.open_session(kind)
-        settings = build_settings(source)
+        settings = loading.result() if loading else build_settings(source)
         settings = replace(settings, only=_parse_selectors(source, refs[0], only, settings))
         own = [ref for ref in refs if ref.source is kind]
         groups.append(AccountStacks(session=source, refs=own, settings=settings))
