@@ -138,7 +138,12 @@ def test_writes_are_limited_to_own_stack_keys(example: SynthesizedApp) -> None:
     ]
     parts = [arn["Fn::Join"][1][1:] for resources in written for arn in resources]
     assert all(account == {"Ref": "AWS::AccountId"} for _, account, _ in parts)
-    expected = [("reports", "/*"), ("pages", "/*"), ("snapshots", ".json.backup")]
+    expected = [
+        ("reports", "/*"),
+        ("events/scan/????-??-??", "/*"),
+        ("pages", "/*"),
+        ("snapshots", ".json.backup"),
+    ]
     expected += [(kind, ".json") for kind in ("latest", "running", "findings", "snapshots", "names")]
     assert {(kind, key) for kind, _, key in parts} == {
         (f"/{kind}/", f"/eu-central-1/{name}{suffix}")

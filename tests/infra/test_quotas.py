@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.errors import ConfigurationError
 from infra.config.layout import MAX_SCANNERS_PER_STACK, assign_scanner_stacks
 from infra.config.models import DeploymentConfig, load_config
-from infra.stacks.quotas import check_quotas, render_with_placeholders
+from infra.stacks.quotas import MAX_INLINE_POLICY_CHARS, check_quotas, render_with_placeholders
 from tests.infra import sizes
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.sizes import build_config
@@ -97,11 +97,12 @@ def test_templates_are_not_indented(sixty_stacks: SynthesizedApp) -> None:
 
 @pytest.mark.slow
 def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
-    inline_sizes = [
-        len(render_with_placeholders(p["PolicyDocument"]))
+    inline = [
+        render_with_placeholders(p["PolicyDocument"])
         for p in sixty_stacks.find_resources("AWS::IAM::Policy").values()
     ]
-    assert max(inline_sizes) < 6144
+    assert not any("ec2:" in policy for policy in inline)
+    assert max(map(len, inline)) < MAX_INLINE_POLICY_CHARS * 2 / 3
     reads = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
     assert {"ReadAllTypes"} == {key[:12] for key in reads}
     assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in reads.values()) < 6144
