@@ -134,7 +134,7 @@ def test_image_function_skips_runtime_and_signing_calls(
 @pytest.mark.parametrize(
     ("field", "value", "lost"),
     [
-        ("LoggingConfig", {"LogGroup": "/g"}, "LoggingConfig"),
+        ("LoggingConfig", {}, "LoggingConfig"),
         ("SnapStart", {"OptimizationStatus": "Off"}, "SnapStart"),
         ("FileSystemConfigs", [], "FileSystemConfigs"),
         ("DeadLetterConfig", {}, "DeadLetterConfig"),
@@ -145,6 +145,11 @@ def test_block_without_key_field_is_omitted(
 ) -> None:
     function["lambda:GetFunction"] = build_configuration(**{field: value})
     assert lost not in assert_live(read("AWS::Lambda::Function", "app"))
+
+
+def test_log_group_is_read_without_a_log_format(function: StubResponses, read: ResourceReader) -> None:
+    function["lambda:GetFunction"] = build_configuration(LoggingConfig={"LogGroup": "/g"})
+    assert assert_live(read("AWS::Lambda::Function", "app"))["LoggingConfig"] == {"LogGroup": "/g"}
 
 
 def test_response_without_configuration_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
