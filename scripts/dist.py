@@ -22,7 +22,8 @@ from infra.template.build import write_template
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
-MAX_WHEEL_BYTES: Final = 3_000_000
+MAX_WHEEL_BYTES: Final = 3_600_000
+"""Catches files that are packaged by mistake. Half of the wheel is AWS's schemas and IAM access levels."""
 _INFRA_IMPORT: Final = re.compile(r"^(\s*(?:from|import) )infra\b", re.MULTILINE)
 _UNWANTED: Final = shutil.ignore_patterns("__pycache__", "*.egg-info", ".*")
 _NON_DATA_SUFFIXES: Final = (".py", ".pyc", ".md")
