@@ -70,7 +70,7 @@ def assert_smoke_test_passes(emulator: Emulator) -> None:
     assert status == 0, output
     assert list_resources(emulator) == before
     assert "- Result: passed\n" in summary
-    assert "[resolved]" in summary
+    assert "Ended (was medium)" in summary
     assert "KMS key" in summary.partition("Retained:")[2]
     assert ACCOUNT not in summary
 
