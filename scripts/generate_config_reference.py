@@ -30,17 +30,18 @@ TABLES: dict[str, type[BaseModel]] = {
 }
 
 
-def describe_value(schema: dict[str, Any]) -> str:
-    """Describe the values that a setting's JSON Schema allows."""
+def describe_value(schema: dict[str, Any], definitions: dict[str, Any]) -> str:
+    """Describe the values that a setting's JSON Schema allows. `definitions` are the document's `$defs`."""
+    schema = definitions.get(schema.get("$ref", "").rpartition("/")[2], {}) | schema
     match schema:
         case {"enum": choices}:
             return ", ".join(f"`{json.dumps(choice)}`" for choice in choices)
         case {"anyOf": [value, {"type": "null"}]}:
-            return describe_value(value)
+            return describe_value(value, definitions)
         case {"items": item}:
-            return f"list: {describe_value(item)}"
+            return f"list: {describe_value(item, definitions)}"
         case {"additionalProperties": item}:
-            return f"table: {describe_value(item)}"
+            return f"table: {describe_value(item, definitions)}"
         case {"minimum": low}:
             return f"{low} to {schema['maximum']}" if "maximum" in schema else f"at least {low}"
     return str(schema.get("format", schema["type"]))
@@ -59,7 +60,8 @@ def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
             raise SystemExit(f"{model.__name__}.{name} needs a docstring")
         default = f"`{json.dumps(schema['default'])}`" if "default" in schema else "required"
         text = " ".join(schema["description"].split())
-        yield f"| `{name}` | {default.replace('`null`', 'unset')} | {text} | {describe_value(schema)} |"
+        value = describe_value(schema, document.get("$defs", {}))
+        yield f"| `{name}` | {default.replace('`null`', 'unset')} | {text} | {value} |"
 
 
 def render_page() -> str:

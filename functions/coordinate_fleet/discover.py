@@ -132,5 +132,5 @@ def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
         **({"owner": member.owner} if member.owner else {}),
         **({"ownerTag": event.owner_tag} if event.owner_tag else {}),
         **({"hasEvents": True} if event.is_frequent else {}),
-        **({"connections": event.connections} if event.connections else {}),
+        **({"connections": event.build_connections(member.source)} if event.connections else {}),
     }

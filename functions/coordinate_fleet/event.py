@@ -12,6 +12,8 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.model import SourceKind
+from driftwarden.fleet.sources import FleetDefinition
 from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import FunctionEnvironment, format_validation_error
@@ -91,6 +93,11 @@ class FleetEvent(BaseModel):
     def watches_events(self) -> bool:
         """Whether the fleet has `watch_events`."""
         return "changesQueue" in self.connections
+
+    def build_connections(self, source: SourceKind) -> dict[str, Any]:
+        """Return the `connections` of one scan. Its alerts must not offer a revert that the gate refuses."""
+        is_covered = source in FleetDefinition.model_validate(self.fleet).revert_kinds
+        return {name: value for name, value in self.connections.items() if is_covered or name != "hasGate"}
 
 
 def parse_event(raw: object) -> FleetEvent:

@@ -54,6 +54,10 @@ class _Table(BaseModel):
     grants: RevertGrants = RevertGrants()
     chat: bool = False
 
+    def allows(self, source: SourceKind) -> bool:
+        """Return whether the table allows reverting a stack of this source that it selects."""
+        return self.revert and (self.fleet is None or source in self.fleet.revert_kinds)
+
 
 class RevertEnvironment(FunctionEnvironment):
     """The environment variables that select the revertible stacks and their roles.
@@ -100,11 +104,16 @@ class RevertEnvironment(FunctionEnvironment):
             raise GateError(
                 f"Stack {stack.description} is protected. A fleet never reverts the stacks of Driftwarden."
             )
-        candidates = [self._create_stack(stack.ref, table) for table in tables if table.revert]
+        candidates = [self._create_stack(stack.ref, table) for table in tables if table.allows(stack.source)]
         if not candidates:
+            fix = (
+                f'Add "{stack.source}" to revert_sources of its fleet'
+                if any(table.revert for table in tables)
+                else "Set revert = true for it or its fleet"
+            )
             raise GateError(
-                f"Stack {stack.description} does not allow reverts here. Set revert = true for it or its "
-                "fleet in infra/watched-stacks.toml and run `make deploy`, or correct the request."
+                f"Stack {stack.description} does not allow reverts here. {fix} in infra/watched-stacks.toml "
+                "and run `make deploy`, or correct the request."
             )
         # Fleets with different state buckets can select the same name.
         recorded = (found for found in candidates[:-1] if stack.ref in found.open_store().list_stacks())

@@ -15,7 +15,7 @@ from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.organization import MEMBER_ROLE_JUSTIFICATION, allow_member_role, get_member_role_arn
 from infra.iam.principals import allow_key_use
 from infra.iam.reads import create_default_read_policies
-from infra.iam.revert import grant_account_writes
+from infra.iam.revert import grant_account_writes, needs_state_access
 from infra.iam.statements import compact_statements
 from infra.shared.function import HandlerFunction
 
@@ -69,7 +69,8 @@ class FleetAccess(Construct):
         buckets = list_local_bucket_arns(fleets)
         grant_account_read(reader, create_default_read_policies(self), fleets, *buckets)
         grant_account_writes(self, writer, fleets, *buckets)
-        for key in sorted({fleet.state_kms_key_arn for fleet in fleets if fleet.state_kms_key_arn}):
+        keys = {fleet.state_kms_key_arn for fleet in fleets if needs_state_access([fleet])}
+        for key in sorted(filter(None, keys)):
             writer.add_to_policy(allow_key_use(key, "s3"))
 
 

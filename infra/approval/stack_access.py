@@ -18,7 +18,12 @@ from infra.iam.cloudformation import ALL_STACKS_ARN
 from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.reads import create_shared_read_policies
 from infra.iam.scanner import STATE_JUSTIFICATION, get_state_arns
-from infra.iam.self_protection import ProtectedResources, deny_member_resources, deny_own_resources
+from infra.iam.self_protection import (
+    ProtectedResources,
+    deny_admin_roles,
+    deny_member_resources,
+    deny_own_resources,
+)
 from infra.shared.context import DeploymentResources, FunctionResources
 from infra.shared.function import HandlerFunction
 
@@ -68,6 +73,7 @@ def build_revert_denies(
     return [
         *_deny_deployment(name, resources),
         deny_member_resources(),
+        deny_admin_roles(),
         approval_iam.deny_state_changes(local_tables, config.defaults),
     ]
 

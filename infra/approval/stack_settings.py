@@ -44,7 +44,7 @@ def configure_stacks(
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
-    if any(table.revert and SourceKind.CLOUDFORMATION in table.kinds for table in config.tables):
+    if any(table.revert and SourceKind.CLOUDFORMATION in table.revert_kinds for table in config.tables):
         function.add_environment("CONTROL_BUCKET", shared.control.bucket_name)
         grant_control_read(handler.role, shared.control.bucket_arn, ANY_STACK)
         if can_write:

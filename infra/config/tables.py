@@ -144,6 +144,11 @@ class WatchedStack(StackTable):
         return (self.source,)
 
     @property
+    def revert_kinds(self) -> tuple[SourceKind, ...]:
+        """The stack's source, in the form of `ScheduledFleet.revert_kinds`."""
+        return self.kinds
+
+    @property
     def ref(self) -> StackRef:
         return StackRef(self.name, self.region, self.source)
 
@@ -187,7 +192,11 @@ class ScheduledFleet(StackTable, FleetDefinition):
             ["state_bucket"],
             "with organization_id; each account has its own bucket",
         )
-        self._reject_unless(self.revert, ["revert_units"], "without revert = true")
+        self._reject_unless(self.revert, ["revert_units", "revert_sources"], "without revert = true")
+        if self.source and {*self.revert_kinds} != {self.source}:
+            raise ValueError(
+                f"revert_sources: the fleet scans only {self.source} stacks; change it or source"
+            )
         self._reject_unless(self.watch_events, ["forward_events"], "with watch_events = false")
         if self.revert and not self._has_revert_accounts:
             raise ValueError("revert: needs revert_units, the units or the root whose accounts opt in")
@@ -203,4 +212,6 @@ class ScheduledFleet(StackTable, FleetDefinition):
     @property
     def discovery_settings(self) -> dict[str, Any]:
         """The non-default settings that stack discovery needs, as JSON values."""
-        return self.model_dump(mode="json", exclude_defaults=True, include={*FleetDefinition.model_fields})
+        # The single template has a token in `revert_sources`, which would give a warning.
+        names = {*FleetDefinition.model_fields}
+        return self.model_dump(mode="json", exclude_defaults=True, include=names, warnings=False)

@@ -12,7 +12,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.core.model import ResourceState, StackRef, StateOrigin
+from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
 from driftwarden.remediation.approval.permission_check import RevertGrants, digest_physical_id
 from driftwarden.remediation.approval.resource_arns import WILDCARD, ArnScope
 from driftwarden.remediation.approval.session_policy import build_grants
@@ -74,7 +74,7 @@ def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Polic
 
 
 def grant_account_writes(
-    scope: Construct, role: iam.Role, tables: Sequence[StackTable], *bucket_arns: str
+    scope: Construct, role: iam.Role, tables: Sequence[WatchedStack | ScheduledFleet], *bucket_arns: str
 ) -> list[iam.ManagedPolicy]:
     """Allow a role to lock and revert any stack of its account. Session policies narrow it per resource.
 
@@ -84,7 +84,8 @@ def grant_account_writes(
         scope: Parent of the managed policies.
         role: The revert role of a member account, or that of the fleets in the deployment's own.
         tables: The stacks and fleets whose `extra_write_actions` it gets.
-        *bucket_arns: cdkd state buckets, which hold the locks.
+        *bucket_arns: cdkd state buckets, which hold the locks. Without `needs_state_access` they are only
+            protected.
 
     Returns:
         The managed policies that were attached.
@@ -93,6 +94,30 @@ def grant_account_writes(
     policies = create_managed_policies(scope, "Revert", [writes], _ACCOUNT_JUSTIFICATION)
     for policy in policies:
         role.add_managed_policy(policy)
+    if needs_state_access(tables):
+        _grant_state_locks(role, bucket_arns)
+    for statement in (
+        *compact_statements(_build_extra_statements(tables), "RevertExtra"),
+        deny_parameter_decryption(()),
+        deny_bucket_changes(bucket_arns, "DenyLockBucketChanges"),
+    ):
+        role.add_to_policy(statement)
+    suppress_all_resources(role, _ACCOUNT_JUSTIFICATION | DECRYPT_JUSTIFICATION)
+    if any(table.passes_any_role for table in tables):
+        suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
+    return policies
+
+
+def needs_state_access(tables: Sequence[WatchedStack | ScheduledFleet]) -> bool:
+    """Return False if the tables revert only CloudFormation stacks, whose locks are in the control bucket.
+
+    A member template can be built before any table allows reverts. Its role then serves both sources.
+    """
+    kinds = {kind for table in tables if table.revert for kind in table.revert_kinds}
+    return kinds != {SourceKind.CLOUDFORMATION}
+
+
+def _grant_state_locks(role: iam.Role, bucket_arns: Sequence[str]) -> None:
     locks = [f"{bucket}/*/lock.json" for bucket in bucket_arns]
     unconfirmed = [get_state_unconfirmed_arn(bucket) for bucket in bucket_arns]
     controls = [f"{bucket}/*/_driftwarden/*" for bucket in bucket_arns]
@@ -103,21 +128,11 @@ def grant_account_writes(
         ("RecordReverts", ["s3:PutObject"], unconfirmed),
     ):
         role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
-    for statement in (
-        allow_state_decryption(*bucket_arns),
-        *compact_statements(_build_extra_statements(tables), "RevertExtra"),
-        deny_parameter_decryption(()),
-        deny_bucket_changes(bucket_arns, "DenyLockBucketChanges"),
-    ):
-        role.add_to_policy(statement)
-    suppress_all_resources(role, _ACCOUNT_JUSTIFICATION | DECRYPT_JUSTIFICATION)
+    role.add_to_policy(allow_state_decryption(*bucket_arns))
     reason = (
         "A revert locks whichever stack it works on, reads its acceptances and records unconfirmed writes."
     )
     suppress_wildcard_arns(role, reason, *locks, *controls, *unconfirmed)
-    if any(table.passes_any_role for table in tables):
-        suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
-    return policies
 
 
 def _build_extra_statements(tables: Sequence[StackTable]) -> Iterator[iam.PolicyStatement]:

@@ -1,4 +1,4 @@
-"""Deny statements that stop reverts from modifying Driftwarden's own resources."""
+"""Deny statements that stop reverts from modifying Driftwarden's own resources and administrative roles."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
+from driftwarden.remediation.approval.admin_roles import ADMIN_ROLE_NAMES
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
 from infra.iam.cloudformation import (
     get_control_locks_arn,
@@ -124,6 +125,19 @@ def deny_member_resources(policies: Iterable[iam.ManagedPolicy] = ()) -> iam.Pol
         effect=iam.Effect.DENY,
         actions=["events:*", "iam:*"],
         resources=[roles, reads, rule, *(policy.managed_policy_arn for policy in policies)],
+    )
+
+
+def deny_admin_roles() -> iam.PolicyStatement:
+    """Deny changing or passing the roles that administer the account, with or without a path."""
+    names = [name.format(account=cdk.Aws.ACCOUNT_ID) for name in ADMIN_ROLE_NAMES]
+    return iam.PolicyStatement(
+        sid="DenyAdminRoles",
+        effect=iam.Effect.DENY,
+        actions=["iam:*"],
+        resources=[
+            f"arn:{cdk.Aws.PARTITION}:iam::*:role/{path}{name}" for name in names for path in ("", "*/")
+        ],
     )
 
 

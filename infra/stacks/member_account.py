@@ -20,7 +20,7 @@ from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.principals import create_hub_principal
 from infra.iam.reads import create_default_read_policies
 from infra.iam.revert import grant_account_writes
-from infra.iam.self_protection import deny_member_resources
+from infra.iam.self_protection import deny_admin_roles, deny_member_resources
 from infra.stacks.base import StandaloneTemplate, apply_condition
 from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH
 
@@ -168,4 +168,5 @@ class MemberStack(RoleTemplate):
         role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
         writes = grant_account_writes(self, role, self._tables, f"arn:{cdk.Aws.PARTITION}:s3:::{buckets}")
         role.add_to_policy(deny_member_resources(writes))
+        role.add_to_policy(deny_admin_roles())
         apply_condition(enabled, role, *writes)

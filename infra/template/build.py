@@ -46,7 +46,7 @@ def build_template(target: BuildTarget) -> dict[str, Any]:
     template = merge_templates(enabled, disabled, REVERTS_CONDITION)
     template["Conditions"] = {
         **template.get("Conditions", {}),
-        REVERTS_CONDITION: {"Fn::Equals": [{"Ref": REVERTS_PARAMETER}, "yes"]},
+        REVERTS_CONDITION: {"Fn::Not": [{"Fn::Equals": [{"Ref": REVERTS_PARAMETER}, "no"]}]},
     }
     # W3002 warns that the template must be packaged.
     template["Metadata"] = {"cfn-lint": {"config": {"ignore_checks": ["W3002"]}}}

@@ -12,6 +12,7 @@ from constructs import Construct
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
+from driftwarden.core.model import SourceKind
 from driftwarden.version import __version__
 from infra.assets.bundling import LOCAL_TARGET, BuildTarget
 from infra.config.models import DeploymentDefaults, ScheduledFleet
@@ -23,6 +24,7 @@ from infra.shared.function import HandlerFunction
 
 FLEET: Final = "all"
 REVERTS_PARAMETER: Final = "AllowReverts"
+_WITH_CDKD: Final = "yes-with-cdkd"
 _CODE_BUCKET_PREFIX: Final = "driftwarden-code-"
 """The guide uploads the archives to this bucket. The fleet reads them to compare its own stack's code."""
 
@@ -50,6 +52,8 @@ class TemplateStack(cdk.Stack):
         fleet = fleet.model_copy(
             update={"asset_buckets": [f"{_CODE_BUCKET_PREFIX}{self.account}-{self.region}"]}
         )
+        if revert:
+            fleet = fleet.model_copy(update={"revert_sources": self._build_revert_sources()})
         scanner = DriftScanner(self, "Default", settings=settings, target=target)
         fleets = FleetScanner(self, "Fleets", scanner=scanner, fleets=[fleet])
         provider = self._create_provider(scanner.shared)
@@ -91,11 +95,23 @@ class TemplateStack(cdk.Stack):
         cdk.CfnParameter(
             self,
             REVERTS_PARAMETER,
-            description="Whether to create the approval gate and a role that applies approved reverts.",
-            allowed_values=["yes", "no"],
+            description="Whether to create the approval gate and a role that applies approved reverts. yes "
+            f"covers CloudFormation stacks. With {_WITH_CDKD}, whoever can write cdkd's state chooses what "
+            "a revert writes.",
+            allowed_values=["yes", _WITH_CDKD, "no"],
             default="no",
         )
         return email.value_as_string, regions.value_as_string
+
+    def _build_revert_sources(self) -> list[str]:
+        """Return `revert_sources`. A token cannot change a list's length, so it repeats the first item."""
+        is_named = cdk.Fn.condition_equals(cdk.Fn.ref(REVERTS_PARAMETER), _WITH_CDKD)
+        condition = cdk.CfnCondition(self, "CdkdRevertsEnabled", expression=is_named)
+        default = SourceKind.CLOUDFORMATION.value
+        return [
+            default,
+            cdk.Fn.condition_if(condition.logical_id, SourceKind.CDKD.value, default).to_string(),
+        ]
 
     def _create_provider(self, shared: FunctionResources) -> HandlerFunction:
         prefix = f"arn:{self.partition}:states:{self.region}:{self.account}"

@@ -457,6 +457,22 @@ def _fail_publish(*_: Any, **__: Any) -> None:
     raise PublishError("not today")
 
 
+@pytest.mark.parametrize(
+    ("settings", "is_offered"),
+    [({}, True), ({"source": None}, False), ({"source": None, "revert_sources": ["cdkd"]}, True)],
+)
+def test_cdkd_stack_is_offered_the_gate_only_if_the_fleet_names_its_source(
+    fleet: FleetHarness, settings: dict[str, Any], is_offered: bool
+) -> None:
+    fleet.table |= {"regions": ["us-east-1"], **settings}
+    fleet.event_overrides = {"connections": {"hasGate": True}}
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.run()
+    assert (
+        fleet.harness.report(f"latest/{ACCOUNTS[0]}/us-east-1/Shop.json")["scanner"]["hasGate"] == is_offered
+    )
+
+
 def test_findings_reach_configured_sinks(fleet: FleetHarness) -> None:
     chat = fleet.create_sinks()
     fleet.event_overrides = {

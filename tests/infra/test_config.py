@@ -88,6 +88,12 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
         (ORGANIZATION + "revert = true\n", 1, "revert: needs revert_units"),
         (ORGANIZATION + 'revert_units = ["r-abcd"]\n', 1, "revert_units: not used without revert = true"),
+        (ORGANIZATION + 'revert_sources = ["cdkd"]\n', 1, "revert_sources: not used without revert = true"),
+        (
+            '[[fleets]]\nname = "a"\nsource = "cdkd"\nrevert = true\nrevert_sources = ["cloudformation"]\n',
+            1,
+            "revert_sources: the fleet scans only cdkd stacks",
+        ),
         (SHOP + 'name = "Shop"\n', 4, "not valid TOML"),
         (
             '[defaults]\nstate_prefix = "cdkd"\n',

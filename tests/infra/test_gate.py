@@ -147,7 +147,11 @@ class TestRoles:
         assert {get_sid(s) for s in executor if s not in writer} <= {"DenySecureStrings"}
         # Only the revert role is allowed to configure buckets.
         extra = {get_sid(s) for s in writer if s not in executor}
-        assert extra - {"DenySecureStrings"} == {"DenyMemberResources", "DenyStateBucketChanges"}
+        assert extra - {"DenySecureStrings"} == {
+            "DenyAdminRoles",
+            "DenyMemberResources",
+            "DenyStateBucketChanges",
+        }
 
     @pytest.mark.slow
     def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:

@@ -40,6 +40,7 @@ from tests.infra.simulator import (
     SimulatedRole,
 )
 from tests.infra.update_targets import TARGETS, arn, target
+from tests.support.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
 from tests.support.workers import build_once
 
 pytestmark = pytest.mark.slow
@@ -339,8 +340,24 @@ def test_extra_writes_of_an_organization_apply_only_in_its_units(assembly: Path)
     assert SimulatedRole(assembly, "driftwardenreverter").decide(*requests) == [ALLOWED, "ImplicitlyDenied"]
 
 
-@pytest.mark.parametrize("role", ["GateFleetsWriter", "driftwardenreverter"])
-def test_revert_roles_of_fleets_lock_stacks_but_write_no_state(assembly: Path, role: str) -> None:
+@pytest.mark.parametrize("role", WRITERS)
+def test_revert_roles_cannot_change_or_pass_administrative_roles(assembly: Path, role: str) -> None:
+    actions = ("iam:UpdateAssumeRolePolicy", "iam:AttachRolePolicy", "iam:DeleteRolePolicy", "iam:PassRole")
+    names = [f"{path}{name}" for name in ADMIN_ROLES for path in ("", "ops/team/")]
+    # The simulator denies writes below `aws-reserved/` without evaluating the policy.
+    names = [name for name in names if not name.startswith("aws-reserved/")]
+    denied = [build_request(action, arn(f"iam:role/{name}")) for name in names for action in actions]
+    allowed = [build_request(actions[0], arn(f"iam:role/{name}")) for name in ORDINARY_ROLES]
+    decisions = SimulatedRole(assembly, role).decide(*denied, *allowed)
+    assert decisions == [EXPLICITLY_DENIED] * len(denied) + [ALLOWED] * len(allowed)
+
+
+@pytest.mark.parametrize(
+    ("role", "reverts_cdkd"), [("GateFleetsWriter", False), ("driftwardenreverter", True)]
+)
+def test_revert_roles_lock_cdkd_stacks_only_if_they_revert_them_and_write_no_state(
+    assembly: Path, role: str, reverts_cdkd: bool
+) -> None:
     lock, state = (
         arn(f"s3:cdkd-state-{ACCOUNT}/cdkd/Shop/{REGION}/{name}.json") for name in ("lock", "state")
     )
@@ -351,7 +368,9 @@ def test_revert_roles_of_fleets_lock_stacks_but_write_no_state(assembly: Path, r
     ]
     denied = [Request("s3:PutObject", key) for key in (state, accepted)]
     decisions = SimulatedRole(assembly, role).decide(*allowed, *denied)
-    assert [decision == ALLOWED for decision in decisions] == [True] * len(allowed) + [False] * len(denied)
+    assert [decision == ALLOWED for decision in decisions] == [reverts_cdkd] * len(allowed) + [False] * len(
+        denied
+    )
 
 
 @pytest.mark.parametrize("role", ["GateWriter", "GateFleetsWriter"])

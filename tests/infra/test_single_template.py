@@ -51,6 +51,21 @@ class TestTemplate:
         gate = {key for key in roles if "Condition" in template["Resources"][key]}
         assert gate == {key for key in roles if key.startswith("ApprovalGate")}
 
+    def test_cdkd_stacks_are_reverted_only_if_the_parameter_names_them(
+        self, template: dict[str, Any]
+    ) -> None:
+        condition = {"Fn::Equals": [{"Ref": "AllowReverts"}, "yes-with-cdkd"]}
+        assert template["Conditions"]["CdkdRevertsEnabled"] == condition
+        choice = json.dumps({"Fn::If": ["CdkdRevertsEnabled", "cdkd", "cloudformation"]})
+        users = {key for key, item in template["Resources"].items() if choice in json.dumps(item)}
+        for name in ("GatePlanner", "GateExecutor", "Machine"):
+            assert any(name in key for key in users), users
+
+    def test_revert_role_is_denied_the_administrative_roles(self, template: dict[str, Any]) -> None:
+        policies = find_resources(template, "AWS::IAM::Policy", "AWS::IAM::ManagedPolicy")
+        (policy,) = (item for item in policies if "DenyAdminRoles" in json.dumps(item))
+        assert "GateFleetsWriter" in policy["Properties"]["Roles"][0]["Ref"]
+
     def test_reverts_need_a_second_person(self, template: dict[str, Any]) -> None:
         functions = find_resources(template, "AWS::Lambda::Function")
         values = {item["Properties"]["Environment"]["Variables"].get("FOUR_EYES") for item in functions}

@@ -73,6 +73,8 @@ class FleetDefinition(SourceSettings):
     """Limit the organization to these organizational units and the units below them."""
     revert_units: list[UnitId] = []
     """The units, or the root, whose accounts get a revert role. Required to revert in an organization."""
+    revert_sources: list[Source] = []
+    """The sources that `revert` covers. If empty, the fleet's `source`, or else only CloudFormation."""
     role_arns: list[RoleArn] = []
     """Reader roles in other accounts. Without these or an organization, this account is scanned."""
     regions: Annotated[list[ShortString], Field(min_length=1), _SPLIT_AT_COMMAS] = ["*"]
@@ -97,6 +99,11 @@ class FleetDefinition(SourceSettings):
     def kinds(self) -> tuple[SourceKind, ...]:
         """The sources that the fleet covers."""
         return (self.source,) if self.source else tuple(SourceKind)
+
+    @property
+    def revert_kinds(self) -> tuple[SourceKind, ...]:
+        """The sources that reverts cover if they are on. Whoever can write cdkd's state can forge a stack."""
+        return tuple(self.revert_sources or [self.source or SourceKind.CLOUDFORMATION])
 
     def selects(self, ref: StackRef) -> bool:
         """Return whether the stack has one of the fleet's sources, and matches its patterns."""

@@ -17,6 +17,7 @@ from driftwarden.notifications.alert.text import format_alert_text
 from tests.cloudformation.conftest import STUBS, TRUST
 from tests.handlers.gate.conftest import get_id, open_request
 from tests.handlers.gate.test_printed_inputs import get_last_email
+from tests.support.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
 from tests.support.cloudformation import FakeCloudFormation
 from tests.support.step_functions import ACCOUNT
 
@@ -456,3 +457,38 @@ def test_restored_policy_with_a_secret_is_masked(cloud: Cloud) -> None:
     harness = cloud.gate.harness
     assert "aws:Referer" in cloud.text
     assert SECRET not in "".join((*map(harness.body, harness.stored()), cloud.text, harness.log()))
+
+
+def test_planner_refuses_exactly_the_administrative_roles(cloud: Cloud) -> None:
+    admins, others = ([name.rpartition("/")[2] for name in names] for names in (ADMIN_ROLES, ORDINARY_ROLES))
+    resources = {}
+    for number, name in enumerate([*admins, *others]):
+        cloud.iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST), Description="edited")
+        resources[f"Role{number}"] = (cloud.role[0], name, cloud.role[2] | {"Description": "deployed"})
+    cloud.cfn.deploy("Shop", resources)
+    cloud.revert()
+    reverted = [
+        role["RoleName"] for role in cloud.iam.list_roles()["Roles"] if role.get("Description") == "deployed"
+    ]
+    assert sorted(reverted) == sorted(others)
+
+
+@pytest.mark.parametrize("kind", ["inline", "managed", "passed"])
+def test_planner_refuses_indirect_uses_of_an_administrative_role(cloud: Cloud, kind: str) -> None:
+    name = ADMIN_ROLES[0]
+    role = cloud.iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
+    live = json.dumps(allow("s3:*", Resource="*"))
+    declared = {"PolicyDocument": allow("s3:GetObject", Resource="*")}
+    if kind == "inline":
+        cloud.iam.put_role_policy(RoleName=name, PolicyName="p", PolicyDocument=live)
+        resource = ("AWS::IAM::Policy", "p", declared | {"PolicyName": "p", "Roles": [name]})
+    elif kind == "managed":
+        arn = cloud.iam.create_policy(PolicyName="p", PolicyDocument=live)["Policy"]["Arn"]
+        cloud.iam.attach_role_policy(RoleName=name, PolicyArn=arn)
+        resource = ("AWS::IAM::ManagedPolicy", arn, declared)
+    else:
+        function = cloud.create_function({"PAUSED": "no"})
+        resource = (*function[:2], function[2] | {"Role": role})
+    cloud.cfn.deploy("Shop", {"It": resource})
+    plan = cloud.gate.plan()
+    assert (plan["outcome"], f"administrative role {name}" in plan["why"]) == ("nothingRevertible", True)

@@ -27,7 +27,8 @@ def get_role(account: str, name: str = "driftwarden-reader") -> str:
 
 
 def make_fleet(*accounts: str, revert: bool = True, **settings: Any) -> dict[str, Any]:
-    return {"fleet": {"role_arns": list(map(get_role, accounts)), **settings}, "revert": revert}
+    fleet = {"role_arns": list(map(get_role, accounts)), "revert_sources": ["cdkd", "cloudformation"]}
+    return {"fleet": fleet | settings, "revert": revert}
 
 
 @dataclass(frozen=True)
@@ -182,11 +183,26 @@ def test_scanner_offers_the_gate_only_where_it_can_revert(
     assert (len(report["findings"]), report["scanner"]["hasGate"]) == (1, is_offered)
 
 
+def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
+    gate: Any, member: Member, configure: Configure
+) -> None:
+    configure({"all": make_fleet(MEMBER, revert_sources=[])})
+    with pytest.raises(GateError, match='Add "cdkd" to revert_sources'):
+        gate.plan(account=MEMBER, source="cdkd")
+    configure({"all": make_fleet(MEMBER, revert_sources=[], source="cdkd")})
+    assert gate.plan(account=MEMBER, source="cdkd")["resources"] == 1
+
+
 INELIGIBLE = {
     "not included": {"all": make_fleet(MEMBER, include=["Web*"])},
     "excluded": {"all": make_fleet(MEMBER, exclude=["Sh*"])},
     "other region": {"all": make_fleet(MEMBER, regions=["eu-*"])},
     "other source": {"all": make_fleet(MEMBER, source="cloudformation")},
+    "unnamed source": {"all": make_fleet(MEMBER, revert_sources=[])},
+    "earlier fleet without the source": {
+        "first": make_fleet(MEMBER, revert_sources=["cloudformation"]),
+        "all": make_fleet(MEMBER),
+    },
     "other account": {"all": make_fleet(OTHER)},
     "earlier fleet": {"first": make_fleet(MEMBER, revert=False), "all": make_fleet(MEMBER)},
     "listed": {f"{MEMBER}/{REGION}/Shop": {"revert": False}, "all": make_fleet(MEMBER)},

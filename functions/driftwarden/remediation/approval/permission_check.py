@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from driftwarden.aws.denials import format_setting
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.remediation.approval.admin_roles import find_admin_role
 from driftwarden.remediation.approval.pass_role import list_service_principals
 from driftwarden.remediation.permissions import list_default_types
 from driftwarden.remediation.required_access import Access, list_possible_access, list_required_access
@@ -59,7 +61,7 @@ def digest_physical_id(physical_id: str) -> str:
 
 
 def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[str], str]) -> str:
-    """Return why the role is certain to deny a dry run's requests, naming the settings that allow them.
+    """Return why the role is certain to deny a dry run's requests, and what to do instead.
 
     If there is no such reason, return "" and add a warning to `update` for each denial that is possible.
     """
@@ -69,7 +71,10 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
         lines = [format_setting(name, sorted(values)) for name, values in settings if values]
         return f"add {' and '.join(lines)} in watched-stacks.toml and redeploy Driftwarden" if lines else ""
 
-    if fix := describe(list_required_access(update, grants.find_missing)):
+    required = list_required_access(update, grants.find_missing)
+    if role := find_admin_role(update, required.roles):
+        return f"the gate never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+    if fix := describe(required):
         return f"the revert role is not allowed to make this change; {fix}"
     for name, access in list_possible_access(update).items():
         if fix := describe(access):
