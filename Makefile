@@ -145,6 +145,7 @@ invoke: .venv/.stamp
 schemas: .venv/.stamp
 	@$(PY) -m scripts.generate_schemas
 	@$(PY) -m tests.registry.field_coverage
+	@$(PY) -m tests.registry.stored_reads
 	@$(PY) scripts/generate_iam_arns.py
 	@$(PY) -m scripts.generate_iam_access_levels
 	@$(PY) -m scripts.generate_rule_reference

@@ -149,12 +149,12 @@ def test_attachments_from_other_stacks_are_excluded(harness: Any, shop: ShopStac
     assert get_changes(shop.scan()) == {}
 
 
-def test_upgrade_recaptures_values_but_keeps_reported_changes(harness: Any, shop: ShopStack) -> None:
+def test_new_read_format_recaptures_values_but_keeps_reported_changes(harness: Any, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.scan()
     snapshot = shop.load_snapshot()
-    snapshot["resources"]["Worker"]["toolVersion"] = "0.0.1"
+    snapshot["resources"]["Worker"]["deployment"]["readFormats"]["*"] = 99
     snapshot["resources"]["Worker"]["deployment"]["observed"]["Timeout"] = "read otherwise"
     harness.s3.put_object(
         Bucket="reports", Key=SNAPSHOT_KEY, Body=StackSnapshot.model_validate(snapshot).to_json_bytes()

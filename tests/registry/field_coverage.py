@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator, Mapping
 from functools import cache, partial
 from io import BytesIO
@@ -21,7 +20,7 @@ from driftwarden.resources.schema import SchemaPath, Shape, get_schema, list_unr
 from driftwarden.resources.spec.types import ResourceType
 from scripts.schema_history import is_below, list_returned_paths, write_unread_fields
 from tests.registry.service_models import build_random_response
-from tests.registry.stub_reads import build_physical_id, build_properties, read_with_stub
+from tests.registry.stub_reads import TOKEN_FIELD, build_physical_id, build_properties, read_with_stub
 
 TYPE_WITHOUT_READ_CALLS = "AWS::IAM::UserToGroupAddition"
 READABLE_TYPES = tuple(
@@ -103,7 +102,6 @@ EXTRA_RESPONSES = 50
 """Responses in which to look for the fields listed as unread, after all other fields were found."""
 
 TEXTS = ("x", "1", "true", "a/GET", '{"a": {"b": "c"}}', "2030-01-01T00:00:00Z", "Allow")
-_TOKEN = re.compile("(?i)token|marker|truncated")
 
 
 def list_readable_paths(spec: ResourceType) -> set[SchemaPath]:
@@ -159,7 +157,7 @@ def find_unread_paths(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> se
         result = build_random_response(model.output_shape, rng, texts) or {}
         if model.has_streaming_output:
             result[model.output_shape.serialization["payload"]] = BytesIO(texts[0].encode())
-        return {name: value for name, value in result.items() if not _TOKEN.search(name)}
+        return {name: value for name, value in result.items() if not TOKEN_FIELD.search(name)}
 
     build_template = cache(partial(build_full_template, schema.root))
     missing = list_readable_paths(spec)

@@ -45,7 +45,7 @@ NESTED_TYPES = {
 }
 """Types that a generated response does not contain, with reasons."""
 
-_TOKEN = re.compile("(?i)token|marker|truncated")
+TOKEN_FIELD = re.compile("(?i)token|marker|truncated")
 _ARN = "arn:aws:example:eu-west-1:123456789012:one"
 _clients = Clients(region="eu-central-1")
 ApiStub = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
@@ -83,7 +83,7 @@ def deny_only(denied: str, text: str, requested: list[str]) -> ApiStub:
         full = build_full_response(model.output_shape, text)
         if model.has_streaming_output:
             full[model.output_shape.serialization["payload"]] = BytesIO(text.encode())
-        return {name: value for name, value in full.items() if not _TOKEN.search(name)}
+        return {name: value for name, value in full.items() if not TOKEN_FIELD.search(name)}
 
     return respond
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pkgutil
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
@@ -60,6 +61,13 @@ def select_reader(record: ResourceState) -> ResourceType:
             reader, properties=declaration.properties, non_schema_fields=declaration.non_schema_fields
         )
     return reader
+
+
+def get_read_formats(record: ResourceState) -> dict[str, int]:
+    """Return the `read_formats` of a resource's type, plus those of Cloud Control if it is the reader."""
+    declaration, reader = get_declaration(record.resource_type), select_reader(record)
+    formats = Counter(declaration.read_formats if declaration else {})
+    return dict(formats if reader is declaration else formats + Counter(reader.read_formats))
 
 
 def select_writer(record: ResourceState, name: str) -> ResourceType:

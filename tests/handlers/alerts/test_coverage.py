@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
 
-from tests.handlers.alerts.watched_stack import HISTORY, TYPES, WatchedCloudFormationStack, WatchedStack
+from driftwarden.core.findings import Gap
+from tests.handlers.alerts.watched_stack import TYPES, WatchedCloudFormationStack, WatchedStack
 
 UNKNOWN = {"Fn::GetAtt": "Lookup.Value"}
 
@@ -64,11 +64,21 @@ def test_newly_declared_gap_is_no_loss(stack: EditedStack) -> None:
     assert not stack.list_notices()
 
 
-def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack) -> None:
-    key = stack.get_key(HISTORY)
-    stack.objects[key] = json.dumps(json.loads(stack.objects[key]) | {"coverageRelease": "0.1.0"}).encode()
+def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("driftwarden.reports.history.coverage.__version__", "next")
+    gap = Gap(path=("VisibilityTimeout",), reason="this release cannot compare it")
+    monkeypatch.setattr(
+        "driftwarden.scan.resource.find_gaps", lambda record, *_: [gap] * (record.logical_id == "Queue")
+    )
+    assert not stack.scan(only="Role") + stack.scan() + stack.scan()
+
+
+def test_upgrade_does_not_hide_the_loss_of_a_deployment(
+    stack: EditedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("driftwarden.reports.history.coverage.__version__", "next")
     stack.declare("Queue", VisibilityTimeout=UNKNOWN)
-    assert not stack.scan() + stack.scan()
+    assert stack.list_notices()
 
 
 def test_notice_has_no_secret(stack: EditedStack) -> None:

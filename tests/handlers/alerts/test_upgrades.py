@@ -160,7 +160,6 @@ def test_scan_after_accepting_is_quiet(create: type[WatchedStack], monkeypatch: 
 def test_upgrade_keeps_findings_their_ages_and_acceptances(
     create: type[WatchedStack], release: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.scan.snapshots.diff.__version__", "next")
     stack = create(monkeypatch)
     stack.live |= EDITS
     stack.objects = load_objects(release, stack.id.source.value)

@@ -45,7 +45,9 @@ LINTS: Final[tuple[Lint, ...]] = tuple(
 @pytest.fixture
 def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
     """Load the guide's example as a service module and yield its type."""
-    (code,) = re.findall(r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+    code, *_ = re.findall(
+        r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE
+    )
     module = ModuleType("driftwarden.resources.services.ivs")
     monkeypatch.setitem(sys.modules, module.__name__, module)
     monkeypatch.setattr(registry, "list_service_modules", lambda: frozenset({"ivs"}))

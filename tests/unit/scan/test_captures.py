@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import date
-from typing import Any
+from typing import Any, ClassVar
 
 import pytest
 
 from driftwarden.core.findings import Source
-from driftwarden.core.model import UNKNOWN, Acceptance, ResourceState
+from driftwarden.core.model import UNKNOWN, Acceptance, ResourceState, UnknownValue
+from driftwarden.core.unknown_values import format_unknown
+from driftwarden.resources import registry
 from driftwarden.resources.schema import was_path_known
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.secrets.resolve import get_record_tokens
 from tests.support.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
@@ -293,19 +296,67 @@ class TestStoredValues:
         queue.scan()
         assert requested == []
 
-    def test_new_property_stays_open_after_an_upgrade(self) -> None:
-        schedule = watch("cloudformation", "Scheduler::Schedule", {"Name": "jobs"})
-        assert schedule.scan({"Name": "jobs", "EndDate": "2026-02-01T00:00:00Z"}) == ["EndDate"]
-        assert schedule.snapshot
-        schedule.snapshot = schedule.snapshot.model_copy(update={"tool_version": "0.0.1"})
-        assert schedule.scan() == ["EndDate"]
-
     def test_unchanged_resource_is_not_compared_twice(self, monkeypatch: pytest.MonkeyPatch) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS), targets(JOBS | FILLED_IN))
         before = rule.snapshot
         for name in ("capture.find_differences", "capture.ResourceDiffer", "hashing.mask_value"):
             monkeypatch.setattr(f"driftwarden.scan.snapshots.{name}", None)
         assert (rule.scan(), rule.snapshot) == ([], before)
+
+
+class TestReadFormats:
+    BEFORE: ClassVar = {"Name": "jobs", "Description": "a", "ScheduleExpressionTimezone": "UTC"}
+    AFTER: ClassVar = {"Name": "jobs", "Description": "b", "ScheduleExpressionTimezone": "CET"}
+
+    @pytest.fixture
+    def formats(self, monkeypatch: pytest.MonkeyPatch) -> dict[str, int]:
+        """The format numbers of schedules, which a test raises as a release would."""
+        formats: dict[str, int] = {}
+        original = registry.get_declaration
+        spec = ResourceType(name="AWS::Scheduler::Schedule", read_formats=formats)
+        monkeypatch.setattr(registry, "get_declaration", lambda n: spec if n == spec.name else original(n))
+        return formats
+
+    @pytest.mark.parametrize("is_deployed", [False, True])
+    @pytest.mark.parametrize(
+        ("raised", "reported"),
+        [
+            ({}, ["Description", "ScheduleExpressionTimezone"]),
+            ({"Description": 1}, ["ScheduleExpressionTimezone"]),
+            ({"*": 1}, []),
+        ],
+    )
+    def test_only_properties_with_a_new_number_are_captured_again(
+        self, formats: dict[str, int], raised: dict[str, int], reported: list[str], is_deployed: bool
+    ) -> None:
+        schedule = watch("cloudformation", "Scheduler::Schedule", {"Name": "jobs"}, self.BEFORE)
+        formats |= raised
+        if is_deployed:
+            schedule.deploy({"Name": "jobs"}, self.AFTER)
+        assert schedule.scan(self.AFTER) == schedule.scan() == reported
+        assert "Description" in schedule.scan(self.AFTER | {"Description": "c"})
+
+    @pytest.mark.parametrize("name", ["EndDate", "*"])
+    def test_open_finding_survives(self, formats: dict[str, int], name: str) -> None:
+        schedule = watch("cloudformation", "Scheduler::Schedule", {"Name": "jobs"})
+        assert schedule.scan({"Name": "jobs", "EndDate": "2026-02-01T00:00:00Z"}) == ["EndDate"]
+        formats[name] = 1
+        assert schedule.scan() == schedule.scan() == ["EndDate"]
+
+    @pytest.mark.parametrize(("name", "reported"), [("Description", []), ("EndDate", ["Description"])])
+    def test_hash_of_an_unknown_value_follows_its_number(
+        self, formats: dict[str, int], name: str, reported: list[str]
+    ) -> None:
+        declared = {"Description": format_unknown("Lookup.Value")}
+        unknown = (UnknownValue(path=("Description",), reason="a custom resource returns it"),)
+        schedule = watch(
+            "cloudformation", "Scheduler::Schedule", declared, self.BEFORE, unknown_values=unknown
+        )
+        formats[name] = 1
+        assert schedule.scan(self.BEFORE | {"Description": "b"}) == reported
+        assert schedule.scan(self.BEFORE | {"Description": "c"}) == ["Description"]
+        formats["Description"] = 2
+        assert schedule.scan() == ["Description"]
 
 
 class TestAcceptances:

@@ -37,8 +37,9 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
     document, records = evidence.document, evidence.inputs.records
     if document.error or document.during_deployment:
         return history
-    # Another release can name other gaps, although the stack is the same.
-    before = history.coverage if history.coverage_release == __version__ and not document.destroyed else {}
+    # Another release can name other gaps. They are no loss unless the stack changed too.
+    is_only_upgrade = history.coverage_release != __version__ and history.revision == evidence.inputs.revision
+    before = {} if is_only_upgrade or document.destroyed else history.coverage
     after, notices = dict(before) if document.is_partial else {}, []
     for resource in document.resources:
         name = resource.logical_id

@@ -43,6 +43,7 @@ def _read_recording(context: ResourceRead) -> Any:
 
 CONFIGURATION_RECORDER = ResourceType(
     name="AWS::Config::ConfigurationRecorder",
+    read_formats={"Recording": 1},
     supplement=ResourceType(
         name="AWS::Config::ConfigurationRecorder",
         service="config",

@@ -276,6 +276,8 @@ class ResourceType:
         optional_read: Why a denied read is a permanent gap rather than a failure.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
             With Cloud Control, the properties are under `model`.
+        read_formats: Format numbers by property, or `*` for all. Raise one when the reader's output changes
+            for the same responses, so that snapshots capture that property again. The default is 0.
         expansions: Replace the properties that define other values indirectly with those values.
         derived_from: For an undeclared property, the properties whose deployment also changes it. What the
             `expansions` define is added.
@@ -320,6 +322,7 @@ class ResourceType:
     deploy_inputs: tuple[str, ...] = ()
     optional_read: str = ""
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
+    read_formats: Mapping[str, int] = field(default_factory=dict)
     expansions: tuple[Expansion, ...] = ()
     derived_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     cdkd_replaces: tuple[str, ...] = ()

@@ -22,7 +22,7 @@ from driftwarden.compare.rules import PropertyContext, get_root_context, get_typ
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState, StateOrigin
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
-from driftwarden.resources.registry import get_declaration, select_reader
+from driftwarden.resources.registry import get_declaration, get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.capture import drop_declared
@@ -59,6 +59,7 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
         observed=encoder.encode({**read, **undeclared}),
         captured_by="scanner" if record.observed is None else "cdkd",
         schema_date=get_schema_date(),
+        read_formats=get_read_formats(record),
         captured_names=tuple(name for name in declarations if name in record.baseline),
     )
 

@@ -17,7 +17,7 @@ from driftwarden.core.model import ABSENT, Acceptance, Outcome, Path, Properties
 from driftwarden.core.property_paths import get_value, is_within, map_leaves, overlaps, replace_value
 from driftwarden.reports.history.model import EVENT_HISTORY_LAG
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.resources.registry import select_reader
+from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code
 from driftwarden.scan.expected import build_accepted_difference
@@ -38,7 +38,6 @@ from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings import record_open_finding
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
 from driftwarden.secrets.references import MASK, iter_tokens
-from driftwarden.version import __version__
 
 if TYPE_CHECKING:
     from driftwarden.scan.snapshots.side_effects import SideEffectChecker
@@ -148,7 +147,6 @@ class SnapshotDiffer:
             observed = _replace_captured(observed, item.path, item.live, encoder)
         return result, snapshot.model_copy(
             update={
-                "tool_version": __version__,
                 "open_findings": tuple(_iter_open_findings(result, encoder)),
                 "deployment": deployment.model_copy(update={"observed": observed}),
                 "side_effects": pending,
@@ -205,7 +203,7 @@ class SnapshotDiffer:
         self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
         old, origin = stored.deployment if stored else None, self.scanner.state.origin
-        if stored and old and stored.tool_version != __version__:
+        if stored and old and old.read_formats != get_read_formats(encoder.record):
             old = _upgrade(stored, old, encoder.encode(read_capture(result, encoder.record)), encoder.record)
         if stored and old and old.state_etag == origin.etag:
             return stored, old
@@ -215,7 +213,7 @@ class SnapshotDiffer:
         return stored, DeploymentChange(stored, old, new, encoder).apply(result, self.scanner.context)
 
     def _create_snapshot(self) -> ResourceSnapshot:
-        return ResourceSnapshot(captured_at=self.now, tool_version=__version__, values={})
+        return ResourceSnapshot(captured_at=self.now, values={})
 
     def _add_changes(
         self,
@@ -279,19 +277,22 @@ def _follow_stack_tags(
 def _upgrade(
     snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, read: Properties, record: ResourceState
 ) -> DeploymentSnapshot:
-    """Complete the capture of another version from `read`, the encoded scanner's part of a new one.
+    """Capture the properties again whose format number changed, except for their open findings.
 
-    Another version may convert responses differently. Of the values that it read, only open findings and
-    unconverted fields are therefore kept.
+    `read` is the encoded scanner's part of a new capture.
     """
-    stored = deployment.observed or {}
-    names = (*(record.observed or ()), *select_reader(record).non_schema_fields)
+    stored, formats = deployment.observed or {}, get_read_formats(record)
+    retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
+    if "*" in retaken:
+        retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
+    read = {name: value for name, value in read.items() if name in retaken}
+    names = [name for name in stored if name not in retaken or name in (record.observed or ())]
     unconfirmed = snapshot.side_effects.changes if snapshot.side_effects else ()
     changed = [*snapshot.changed_paths, *(change.path for change in unconfirmed)]
     observed = merge_values(read, select_paths(stored, [*changed, *((name,) for name in names)]))
     for path in (*deployment.absorbed_paths, *changed):
         observed = replace_value(observed, path, get_value(stored, path))
-    return deployment.model_copy(update={"observed": observed})
+    return deployment.model_copy(update={"observed": observed, "read_formats": formats})
 
 
 def _apply_acceptances(

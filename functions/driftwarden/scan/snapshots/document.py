@@ -29,6 +29,7 @@ class DeploymentSnapshot(ExtensibleModel):
         observed: The capture: the trusted undeclared values after the deploy (see `capture.py`).
         captured_by: `cdkd` if the state has a capture, or else `scanner`.
         schema_date: The date of the bundled schemas when the capture was taken.
+        read_formats: The type's format numbers at that time (see `ResourceType`).
         captured_names: The declared properties that the capture contained.
         absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
         acceptances: Ids of the acceptances that were applied, with the name of their property.
@@ -43,6 +44,7 @@ class DeploymentSnapshot(ExtensibleModel):
     observed: dict[str, Any] | None
     captured_by: str = ""
     schema_date: date = date.min
+    read_formats: dict[str, int] = Field(default={})
     captured_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
     acceptances: dict[str, str] = Field(default={})
@@ -92,6 +94,7 @@ class UnresolvedSnapshot(ExtensibleModel):
         last_seen: Hash of the value in the last scan.
         declaration: Digest of the template at that path.
         deployed_at: The resource's last deployment, as of the last scan.
+        read_format: The sum of the format numbers that applied to the property in that scan.
     """
 
     expected: str
@@ -99,6 +102,7 @@ class UnresolvedSnapshot(ExtensibleModel):
     since: str
     declaration: str
     deployed_at: str
+    read_format: int = 0
 
 
 class ForeignPolicySnapshot(ExtensibleModel):
@@ -118,7 +122,7 @@ class ResourceSnapshot(ExtensibleModel):
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        tool_version: The Driftwarden version that read the capture.
+        tool_version: Only version 0.3.0 uses it, but the checksum of its snapshots includes it.
         values: Always empty. Version 0.3.0 cannot read a snapshot without it.
         unresolved: By the digest of their path.
         foreign_policies: Likewise.

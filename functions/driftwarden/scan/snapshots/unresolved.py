@@ -18,7 +18,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Source
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import iter_nodes, overlaps
-from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.registry import get_declaration, get_read_formats
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
@@ -99,6 +99,9 @@ class UnresolvedValueTracker:
         self, key: str, old: UnresolvedSnapshot | None, path: Path, live: Any, matched: list[str]
     ) -> Difference | None:
         encoder, declaration = self._encoder, digest_declaration(self._offline_record, path)
+        read_format = sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
+        if old and old.read_format != read_format and old.expected == old.last_seen:
+            old = None
         # A deployment explains a new value, but does not end a finding whose value is still live.
         if old and old.deployed_at != self._deployed_at:
             old = (
@@ -116,6 +119,7 @@ class UnresolvedValueTracker:
             since=old.since if old else self._now,
             declaration=declaration,
             deployed_at=self._deployed_at,
+            read_format=read_format,
         )
         self.hashed_paths.append(path)
         shown = current if is_secret else live

@@ -133,6 +133,7 @@ API = ParentType(
     not_found_codes=("NotFoundException",),
     children=REST_API_CHILDREN,
     fallback_reader=_API_READER,
+    read_formats={"Version": 1},
     attributes={"RootResourceId": LiveAttribute("rootResourceId", _API_READER.calls[0])},
     cdkd_replaces=("Name",),
     expansions=(DEFINITION,),

@@ -118,6 +118,7 @@ NAT_GATEWAY = ResourceType(
     console_page="vpcconsole/home#NatGatewayDetails:natGatewayId={id}",
     service="ec2",
     not_found_codes=("NatGatewayNotFound",),
+    read_formats={"AvailabilityZoneAddresses": 1},
     calls=(
         Call(
             "DescribeNatGateways",

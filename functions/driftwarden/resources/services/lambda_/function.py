@@ -333,6 +333,7 @@ FUNCTION = ParentType(
         "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),
     },
     non_schema_fields={"CodeSha256": "main.CodeSha256"},
+    read_formats={"FunctionScalingConfig": 1},
     derived_from={"CodeSha256": ("Code",), "RuntimeManagementConfig": ("Runtime",)},
     dependencies=FUNCTION_DEPENDENCIES,
     writes=(

@@ -1,0 +1,281 @@
+"""Digests of what each reader returns for stored responses, with the format numbers that they belong to.
+
+`make schemas` runs this module. It generates the responses that are missing from botocore's models, and
+records the digests unless a format number must be raised first. Stored responses are never generated again,
+so a new botocore changes no digest.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import lzma
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from io import BytesIO
+from pathlib import Path
+from random import Random
+from types import FrameType
+from typing import Any, Final, TypedDict
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.core.model import ABSENT, LiveResource, Outcome, ResourceState
+from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
+from driftwarden.resources import registry
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
+from driftwarden.resources.schema import get_schema
+from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.engine import read_declared_type
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource import build_uncompared_result
+from driftwarden.scan.snapshots.capture import read_capture
+from tests.registry.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
+from tests.registry.service_models import build_random_response
+from tests.registry.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
+from tests.support.cli import use_fake_credentials
+
+SAMPLES: Final = Path(__file__).with_name("data") / "read_samples.json.xz"
+DIGESTS: Final = SAMPLES.with_name("read_digests.json")
+CLOUD_CONTROL: Final = "AWS::CloudControl::AnyType"
+
+_CANDIDATES: Final = 250
+_MAX_SAMPLE_BYTES: Final = 60_000
+_REGION: Final = "eu-central-1"
+_CLIENTS: Final = Clients(region=_REGION)
+_MODEL: Final = {
+    "Name": "x",
+    "Settings": {"Enabled": True, "Size": 1, "Empty": [], "Document": '{"a": 1}'},
+    "Tags": [{"Key": key, "Value": "x"} for key in ("b", "aws:cloudformation:stack-name", "a")],
+}
+
+
+class Sample(TypedDict):
+    """The inputs of one read. `responses` is by operation; a text in its place is an error code."""
+
+    physical_id: str
+    template: dict[str, Any]
+    is_captured: bool
+    responses: dict[str, Any]
+
+
+class Fingerprint(TypedDict):
+    """A type's `read_formats`, a digest of each property's values, and the paths that no capture has."""
+
+    formats: dict[str, int]
+    digests: dict[str, str]
+    omitted: list[str]
+
+
+class MissingResponseError(Exception):
+    """A reader sent a request for which the sample has no response."""
+
+
+@dataclass(frozen=True)
+class _ResponseGenerator:
+    rng: Random
+    texts: tuple[str, ...]
+
+    def __call__(self, reader: ResourceType, model: Any) -> Any:
+        calls = [call for call in reader.calls if call.operation == model.name and call.not_configured_codes]
+        if calls and self.rng.random() < 1 / 4:
+            return calls[0].not_configured_codes[0]
+        response = build_random_response(model.output_shape, self.rng, self.texts) or {}
+        response = {name: value for name, value in response.items() if not TOKEN_FIELD.search(name)}
+        return json.loads(json.dumps(response, default=lambda value: {"$type": type(value).__name__}))
+
+
+def list_specs() -> dict[str, ResourceType]:
+    """Return the declarations by name. One stands for all types that Cloud Control reads."""
+    specs = (*registry.list_types(), replace(CLOUD_CONTROL_TYPE, name=CLOUD_CONTROL))
+    return {spec.name: spec for spec in specs}
+
+
+def load_samples() -> dict[str, list[Sample]]:
+    return dict(json.loads(lzma.decompress(SAMPLES.read_bytes())))
+
+
+def load_fingerprints() -> dict[str, Fingerprint]:
+    return dict(json.loads(DIGESTS.read_bytes()))
+
+
+def compute_fingerprint(
+    spec: ResourceType, samples: list[Sample], generate: _ResponseGenerator | None = None
+) -> Fingerprint:
+    """Read the samples. Raises MissingResponseError unless `generate` is given."""
+    reader = _find_reader(spec)
+    reads = [_read(reader, sample, generate) for sample in samples] if reader else []
+    names = {name for read in reads for name in read} | set(reader.readable_properties if reader else ())
+    digests = {name: _digest([read.get(name, ABSENT) for read in reads]) for name in names}
+    digests |= {name: _digest(path) for name, path in spec.non_schema_fields.items()}
+    paths = AWS_MANAGED_FIELDS if spec.name == CLOUD_CONTROL else (*spec.properties, *spec.defined_children)
+    omitted = sorted({path for path in paths if "*" not in path and _is_omitted(spec, path)})
+    return {"formats": dict(spec.read_formats), "digests": digests, "omitted": omitted}
+
+
+def list_forgotten(spec: ResourceType, before: Fingerprint | None, after: Fingerprint) -> list[str]:
+    """Return the keys of `read_formats` that must be raised, because old captures would give false alarms."""
+    before = before or {"formats": {}, "digests": {}, "omitted": []}
+    changed = {name for name, _ in before["digests"].items() ^ after["digests"].items()}
+    changed |= {path.partition(".")[0] for path in before["omitted"] if not _is_omitted(spec, path)}
+    raised = {name for name, number in after["formats"].items() if number > before["formats"].get(name, 0)}
+    if spec.has_reader and changed and not before["digests"].keys() - spec.non_schema_fields.keys():
+        return sorted({"*"} - raised)  # Cloud Control was its reader.
+    return sorted(changed - raised - (changed - {*spec.non_schema_fields} if "*" in raised else set()))
+
+
+def format_advice(spec: ResourceType, forgotten: list[str]) -> str:
+    """Return what to do about the result of `list_forgotten`."""
+    formats = {**spec.read_formats, **{name: spec.read_formats.get(name, 0) + 1 for name in forgotten}}
+    source = "resources/cloud_control.py" if spec.name == CLOUD_CONTROL else registry.find_source_file(spec)
+    return (
+        f"{spec.name} is now read or captured differently, so stored snapshots would give false alarms. If "
+        f"that is intended, set read_formats={json.dumps(formats)} in {source}, and run `make schemas`."
+    )
+
+
+def _find_reader(spec: ResourceType) -> ResourceType | None:
+    fallback = spec.fallback_reader if isinstance(spec, ParentType) else None
+    return spec if spec.has_reader else spec.supplement or fallback
+
+
+def _is_omitted(spec: ResourceType, path: str) -> bool:
+    steps = tuple(path.split("."))
+    record = ResourceState(logical_id="Subject", resource_type=spec.name, physical_id="x", properties={})
+    result = replace(build_uncompared_result(record, Outcome.CLEAN), live=replace_value({}, steps, "x"))
+    return get_value(read_capture(result, record), steps) is ABSENT
+
+
+def _digest(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True, default=str).encode()).hexdigest()[:8]
+
+
+class _UnlimitedAccess(ReadAccess):
+    def wait_for_quota(self, service: str, operation: str, region: str) -> None:
+        pass
+
+
+def _read(reader: ResourceType, sample: Sample, generate: _ResponseGenerator | None) -> Mapping[str, Any]:
+    """Return the live properties, or none if the reader rejects the responses."""
+
+    def respond(client: Any, operation: str, _: Any) -> Any:
+        model = client.meta.service_model.operation_model(operation)
+        if operation not in sample["responses"]:
+            if generate is None:
+                raise MissingResponseError(
+                    f"{reader.name} has no stored {operation} response. Run `make schemas`."
+                )
+            sample["responses"][operation] = generate(reader, model)
+        if isinstance(stored := sample["responses"][operation], str):
+            code, _, message = stored.partition(": ")
+            raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
+        response = json.loads(json.dumps(stored), object_hook=_decode)
+        if model.has_streaming_output:
+            response[model.output_shape.serialization["payload"]] = BytesIO(b"x")
+        return response
+
+    record = ResourceState(
+        logical_id="Subject",
+        resource_type=reader.name,
+        physical_id=sample["physical_id"],
+        properties=sample["template"],
+        observed={} if sample["is_captured"] else None,
+    )
+    access = _UnlimitedAccess(region=_REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        use_fake_credentials(monkeypatch)
+        monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+        monkeypatch.setattr(Clients, "account_id", "123456789012")
+        try:
+            result = read_declared_type(ReadContext(reader, record, access, {"Subject": record}))
+        except (AttributeError, LookupError, TypeError, ValueError):
+            return {}  # Generated responses can lack fields that AWS always returns.
+    return result.properties if isinstance(result, LiveResource) else {}
+
+
+def _decode(value: dict[str, Any]) -> Any:
+    values = {"datetime": datetime(2024, 1, 2, tzinfo=UTC), "bytes": b"x"}
+    return values.get(value.get("$type", ""), value)
+
+
+def _create_generator(spec: ResourceType, rng: Random) -> _ResponseGenerator:
+    texts = (build_physical_id(spec), *TEXTS, *SPECIAL_TEXTS.get(spec.name, ()))
+    attribute_names = spec.readable_properties if rng.random() < 1 / 4 else ()  # SNS returns them in a map.
+    return _ResponseGenerator(rng, (rng.choice(texts), *texts, *attribute_names))
+
+
+def _generate_samples(spec: ResourceType, reader: ResourceType) -> Iterator[Sample]:
+    """Yield the random samples for which the reader takes a new branch or returns a new field."""
+    if spec.name == CLOUD_CONTROL:
+        responses = {"GetResource": {"ResourceDescription": {"Properties": json.dumps(_MODEL)}}}
+        yield {"physical_id": "x", "template": {}, "is_captured": False, "responses": responses}
+        return
+    rng, schema, seen = Random(spec.name), get_schema(spec.name), set[Any]()  # noqa: S311 - not a secret
+    for _ in range(_CANDIDATES):
+        generate = _create_generator(spec, rng)
+        full = build_full_template(schema.root, generate.texts[0]) if schema else {}
+        templates = ({}, full, build_properties(spec.name)) if schema else ({},)
+        sample = Sample(
+            physical_id=build_physical_id(spec),
+            template=rng.choice(templates),
+            is_captured=rng.random() < 1 / 2,
+            responses={},
+        )
+        live, reached = _trace(lambda: _read(reader, sample, generate))  # noqa: B023 - called at once
+        reached |= {tuple(step for step in path if isinstance(step, str)) for path, _ in iter_leaves(live)}
+        reached |= {f"no {name}" for name in reader.readable_properties if not live.get(name)}
+        if live and reached - seen and len(json.dumps(sample)) < _MAX_SAMPLE_BYTES:
+            seen |= reached
+            yield sample
+
+
+def _trace(read: Callable[[], Mapping[str, Any]]) -> tuple[Mapping[str, Any], set[Any]]:
+    """Return the result of `read`, and the instructions of the declarations and converters that it ran."""
+    reached, package = set[Any](), str(Path(registry.__file__).parent)
+
+    def record(frame: FrameType, *_: Any) -> Any:
+        if not frame.f_code.co_filename.startswith(package):
+            return None
+        frame.f_trace_opcodes = True
+        reached.add((frame.f_code, frame.f_lasti))
+        return record
+
+    sys.settrace(record)
+    try:
+        return read(), reached
+    finally:
+        sys.settrace(None)
+
+
+def main() -> None:
+    stored, recorded = load_samples(), load_fingerprints()
+    samples, fingerprints, advice = {}, {}, []
+    for name, spec in list_specs().items():
+        if reader := _find_reader(spec):
+            samples[name] = stored[name] if name in stored else list(_generate_samples(spec, reader))
+        generate = _create_generator(spec, Random(name))  # noqa: S311 - not a secret
+        fingerprints[name] = compute_fingerprint(spec, samples.get(name, []), generate)
+        if forgotten := list_forgotten(spec, recorded.get(name), fingerprints[name]):
+            advice.append(format_advice(spec, forgotten))
+    if samples != load_samples():
+        SAMPLES.write_bytes(lzma.compress(json.dumps(samples).encode()))
+    if advice:
+        sys.exit("\n".join(advice))
+    lines = (
+        f"{json.dumps(name)}: {json.dumps(item, sort_keys=True)}"
+        for name, item in fingerprints.items()
+        if any(item.values())
+    )
+    DIGESTS.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+
+
+if __name__ == "__main__":
+    main()
