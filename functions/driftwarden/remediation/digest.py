@@ -34,11 +34,12 @@ def compute_live_digest(
     Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
     rules = get_type_rules(record.resource_type)
-    if record.resource_type.startswith("AWS::IAM::") and (owner := rules.owned_by.get(("Policies",))):
-        # Skip the inline policies of other resources, which the same revert may put back first.
-        owned = [match for match in owner(record, context) if isinstance(match, MatchByField)]
-        own = [item for item in list_or_empty(live.get("Policies")) if not any(m(item) for m in owned)]
-        live = {**live, "Policies": own}
+    for name in ("ManagedPolicyArns", "Policies") if record.resource_type.startswith("AWS::IAM::") else ():
+        # Skip the policies of other resources, which the same revert may put back first.
+        if owner := rules.owned_by.get((name,)):
+            owned = list(owner(record, context))
+            own = [item for item in list_or_empty(live.get(name)) if not _is_owned(item, owned)]
+            live = {**live, name: own}
     skipped = rules.read_only | rules.service_written | frozenset(get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
     return compute_digest(_drop_volatile(masked, (), skipped))
@@ -48,6 +49,10 @@ def compute_values_digest(differences: Iterable[Difference]) -> str:
     """Return a digest of the real paths and live values, ignoring list order. It can reveal a weak secret."""
     values = [{"path": format_path(item.path), "live": item.live} for item in differences]
     return compute_digest(_drop_volatile(values, (), frozenset()))
+
+
+def _is_owned(item: Any, owned: list[Any]) -> bool:
+    return any(match(item) if isinstance(match, MatchByField) else match == item for match in owned)
 
 
 def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
@@ -13,8 +14,8 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ListWrite, Prop
 
 
-def update_list(write: ListWrite, update: UpdateContext, path: str, prop: Prop) -> None:
-    """Add missing or changed elements, then remove extra ones. Raises UpdateFailed if a request fails."""
+def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop) -> list[Callable[[], None]]:
+    """Add missing or changed elements, and return the calls that remove extra ones. Raises UpdateFailed."""
     to_add, to_remove = (
         _serialize_elements(prop, elements) for elements in _diff_elements(write, update, path)
     )
@@ -28,15 +29,11 @@ def update_list(write: ListWrite, update: UpdateContext, path: str, prop: Prop) 
             _get_removal_field(write): [_get_element_key(write, element) for element in to_remove],
         }
         _call(write, update, write.add, {member: batch for member, batch in changes.items() if batch})
-        return
-    removals = [
-        {_get_removal_field(write): keys}
-        for keys in _split_requests(write, [_get_element_key(write, element) for element in to_remove])
-    ]
+        return []
+    extra = _split_requests(write, to_remove)
     for added in _split_requests(write, to_add):
-        _add(write, update, {write.add_path: added} if write.add_path else added, removals)
-    for fields in removals:
-        _call(write, update, write.remove, fields)
+        _add_or_swap(write, update, added, extra)
+    return [partial(_remove, write, update, removed) for removed in extra]
 
 
 def _diff_elements(write: ListWrite, update: UpdateContext, path: str) -> tuple[list[Any], list[Any]]:
@@ -64,17 +61,29 @@ def _split_requests(write: ListWrite, elements: list[Any]) -> list[Any]:
     return [elements[start : start + size] for start in range(0, len(elements), size)]
 
 
-def _add(
-    write: ListWrite, update: UpdateContext, fields: Mapping[str, Any], removals: list[dict[str, Any]]
-) -> None:
-    """Send an addition. If the list is full, first send one of `removals` and take it off that list."""
+def _add_or_swap(write: ListWrite, update: UpdateContext, added: Any, extra: list[Any]) -> None:
+    """Send an addition. If the list is full, one of `extra` makes room, and returns if that does not help."""
     try:
-        _call(write, update, write.add, fields)
+        _add(write, update, added)
     except UpdateFailed as error:
-        if not removals or not write.limit_exceeded_code or error.code != write.limit_exceeded_code:
+        if not extra or not write.limit_exceeded_code or error.code != write.limit_exceeded_code:
             raise
-        _call(write, update, write.remove, removals.pop())
-        _call(write, update, write.add, fields)
+        _remove(write, update, removed := extra.pop())
+        try:
+            _add(write, update, added)
+        except UpdateFailed:
+            _add(write, update, removed)
+            raise
+
+
+def _add(write: ListWrite, update: UpdateContext, added: Any) -> None:
+    _call(write, update, write.add, {write.add_path: added} if write.add_path else added)
+
+
+def _remove(write: ListWrite, update: UpdateContext, removed: Any) -> None:
+    get_key = partial(_get_element_key, write)
+    keys = [*map(get_key, removed)] if write.batched else get_key(removed)
+    _call(write, update, write.remove, {_get_removal_field(write): keys})
 
 
 def _call(write: ListWrite, update: UpdateContext, operation: str, fields: Mapping[str, Any]) -> None:

@@ -12,6 +12,7 @@ from typing import TypeVar
 
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.resources.registry import find_recreation
 
 J = TypeVar("J")
@@ -19,17 +20,24 @@ R = TypeVar("R")
 
 
 def add_revert_dependencies(
-    context: ComparisonContext, updates: Collection[str], removals: Collection[str]
+    context: ComparisonContext, updates: Collection[str], put_backs: PutBackTracker
 ) -> dict[str, ResourceState]:
-    """Return the stack's records with the order that `Recreation` declares for these updates and removals."""
+    """Return the stack's records with the order that `Recreation` declares, and put-backs before removals."""
     records = dict(context.siblings)
-    rules = {name: find_recreation(records[name].resource_type) for name in records.keys() & updates}
-    first = [name for name, rule in rules.items() if removals and rule and rule.precedes_removals]
-    for name in records.keys() & {*updates, *removals}:
-        record, rule = records[name], rules.get(name)
-        required = [other.logical_id for other in rule.requires(record, context)] if rule else []
-        earlier = (*record.dependencies, *required, *(first if name in removals else ()))
-        records[name] = replace(record, dependencies=() if name in first else earlier)
+    for name in records.keys() & updates:
+        if rule := find_recreation(records[name].resource_type):
+            required = (other.logical_id for other in rule.requires(records[name], context))
+            records[name] = replace(records[name], dependencies=(*records[name].dependencies, *required))
+    pairs = {(name, other) for (name, _), items in put_backs.dependencies.items() for other, _ in items}
+    for name, first in sorted(pair for pair in pairs if pair[0] != pair[1]):
+        # In the template, a policy depends on its role. Keeping that order too would make a cycle.
+        kept = [
+            other
+            for other in records[first].dependencies
+            if name not in {other, *_find_transitive_dependencies(other, records)}
+        ]
+        records[first] = replace(records[first], dependencies=tuple(kept))
+        records[name] = replace(records[name], dependencies=(*records[name].dependencies, first))
     return records
 
 

@@ -37,6 +37,7 @@ from driftwarden.remediation.plan_models import (
     StateObjectRef,
     sort_by_severity,
 )
+from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blocker, plan_removal
 from driftwarden.remediation.risks import sort_risks
@@ -118,7 +119,7 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
             removals.append(removal.removal)
             risks += removal.risks
     updated, removed = {step.logical_id for step in steps}, {entry.logical_id for entry in removals}
-    return PlanContent(
+    plan = PlanContent(
         account=scanner.context.account_id or "",
         stack=scanner.state.ref.name,
         region=scanner.state.ref.region,
@@ -128,9 +129,10 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         refused=sort_by_severity(refused),
         removals=sort_by_severity(removals),
         risks=sort_risks(risks),
-    ).set_order(
-        sort_by_dependency(updated | removed, add_revert_dependencies(scanner.context, updated, removed))
     )
+    put_backs = PutBackTracker(scanner.context, plan.list_items())
+    records = add_revert_dependencies(scanner.context, updated, put_backs)
+    return plan.set_order(sort_by_dependency(updated | removed, records))
 
 
 def plan_resource(

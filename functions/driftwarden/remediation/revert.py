@@ -20,6 +20,7 @@ from driftwarden.remediation.confirmation import ConfirmationRecorder
 from driftwarden.remediation.dry_run import AccessCheck
 from driftwarden.remediation.order import add_revert_dependencies, find_dependencies, run_in_dependency_order
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.remediation.revert_jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.revert_worker import RevertWorker
 from driftwarden.remediation.update import RevertTimeouts
@@ -51,6 +52,8 @@ class Reverter:
     """Returns clients scoped to the removal of one child. Default: `clients`."""
     check_access: AccessCheck | None = None
     """The check with which the plan was created."""
+    put_backs: PutBackTracker | None = None
+    """Shared by the calls that each execute a part of one plan. By default, each call has its own."""
 
     def revert(
         self,
@@ -64,7 +67,8 @@ class Reverter:
         """Execute a plan while holding the stack lock.
 
         Resources are updated concurrently, dependencies first. A resource that changed since planning is
-        skipped. An interrupt waits for in-flight requests and releases the lock.
+        skipped, and so is a removal whose put-back failed. An interrupt waits for in-flight requests and
+        releases the lock.
 
         Args:
             plan: A plan created by this process.
@@ -89,14 +93,13 @@ class Reverter:
             if state.unreadable:
                 raise StateUnreadable(format_unreadable_state(state))
             stop = threading.Event()
-            worker = self._create_worker(plan, state, lock, stop, before_write)
+            worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
             recorder = ConfirmationRecorder(self.store.control, plan.ref)
             updated = [job.logical_id for job in jobs if job.step]
-            removed = [job.logical_id for job in jobs if job.removal]
-            records = add_revert_dependencies(worker.scanner.context, updated, removed)
+            records = add_revert_dependencies(worker.scanner.context, updated, worker.put_backs)
             results = run_in_dependency_order(
                 {job.logical_id: job for job in jobs},
-                find_dependencies([*updated, *removed], records),
+                find_dependencies([job.logical_id for job in jobs], records),
                 lambda job: recorder.record(job, worker.run(job)),
                 stop,
                 self.concurrency,
@@ -125,6 +128,7 @@ class Reverter:
     def _create_worker(
         self,
         plan: PlanContent,
+        jobs: list[RevertJob],
         state: StackState,
         lock: StackLock | None,
         stop: threading.Event,
@@ -133,7 +137,9 @@ class Reverter:
         resolver = LiveResolver(self.clients, self.redactor)
         resolver.register_stack_secrets(state)
         scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
+        items = ((job.logical_id, item) for job in jobs for item in job.items)
         return RevertWorker(
+            put_backs=self.put_backs or PutBackTracker(scanner.context, items),
             scanner=scanner,
             settings=self.settings,
             clients=self.clients,

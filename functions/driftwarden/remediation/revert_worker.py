@@ -18,6 +18,7 @@ from driftwarden.core.errors import (
     UpdateNotSupported,
     log_internal_error,
 )
+from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     DeletedResource,
@@ -38,6 +39,7 @@ from driftwarden.remediation.plan_models import (
     RevertStatus,
 )
 from driftwarden.remediation.planner import plan_resource
+from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.remediation.recreation import prepare_recreation
 from driftwarden.remediation.removal import plan_removal
 from driftwarden.remediation.revert_jobs import (
@@ -45,6 +47,7 @@ from driftwarden.remediation.revert_jobs import (
     RevertJob,
     RevertResult,
 )
+from driftwarden.remediation.safeguards import SafeguardFinder
 from driftwarden.remediation.scope import find_plan_mismatch
 from driftwarden.remediation.snapshot_values import is_from_snapshot
 from driftwarden.remediation.update import RevertTimeouts, UpdateContext
@@ -78,10 +81,18 @@ class RevertWorker:
     before_write: Callable[[str], None]
     state_changed: bool
     refresh_other_stacks: Callable[[], OtherStacks]
+    put_backs: PutBackTracker
     check_access: AccessCheck | None = None
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
+        return self._record(self._try_revert(job))
+
+    def _record(self, result: RevertResult) -> RevertResult:
+        self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
+        return result
+
+    def _try_revert(self, job: RevertJob) -> RevertResult:
         try:
             if self.lock:
                 self.lock.check(self.scanner.state.ref)
@@ -128,13 +139,29 @@ class RevertWorker:
             return job.build_result(
                 RevertStatus.CHANGED if answer.is_no else RevertStatus.FAILED, answer.reason
             )
-        withheld = _find_withheld(job, scanned)
-        job = replace(job, paths=job.paths - withheld.keys())
+        withheld, selected = _find_withheld(job, scanned), job.paths
+        job = replace(job, paths=job.paths.difference(withheld, self.put_backs.find_blocked(job.logical_id)))
         result = self._apply(job, scanned) if job.paths else job.build_result(RevertStatus.UNRESOLVABLE)
         if result.status.is_applied:
             steps = (step for item in job.items for step in item.follow_ups)
             result = replace(result, follow_ups=tuple(sorted(set(steps))))
+        result = self._add_blocked(result, scanned, selected - job.paths)
         return _add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
+
+    def _add_blocked(
+        self, result: RevertResult, scanned: ResourceScanResult, skipped: frozenset[Path]
+    ) -> RevertResult:
+        """Add the removals that were not sent, because their put-back failed."""
+        reasons, remaining = self.put_backs.find_blocked(result.logical_id), result.remaining
+        unsent = tuple(
+            f
+            for f in scanned.findings
+            if f.path in reasons and (f.path in skipped or f.kind is Kind.ADDITION)
+        )
+        for finding in (*remaining, *unsent):
+            if finding.path in reasons:
+                result = result.add_note(RevertStatus.FAILED, reasons[finding.path])
+        return replace(result, remaining=(*remaining, *unsent))
 
     def _apply(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
         """Write only if the update equals the selected plan entries. The CLI and the gate both end here."""
@@ -158,7 +185,10 @@ class RevertWorker:
             return job.build_result(
                 RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
             )
-        return self._remove_children(scanned, children, self._write(job, scanned, complete, removed))
+        result = self._record(self._write(job, scanned, complete, removed))
+        blocked = self.put_backs.find_blocked(job.logical_id)
+        children = [child for child in children if child.difference.printed_path not in blocked]
+        return self._remove_children(scanned, children, result)
 
     def _build_unchanged_result(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
         if self.state_changed:
@@ -246,7 +276,7 @@ class RevertWorker:
         self.before_write(job.logical_id)
         sent = job.build_result(RevertStatus.UNCONFIRMED)
         try:
-            apply_update(update)
+            apply_update(update, self._list_independent(job, scanned))
         except UpdateNotSupported as error:
             return job.build_result(
                 RevertStatus.UPDATE_NOT_SUPPORTED,
@@ -281,6 +311,18 @@ class RevertWorker:
             ),
         )
         return _add_withheld(self._verify(job, verifier, sent), update.withheld)
+
+    def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> set[str]:
+        """Return the lists that only lose elements which replace nothing and protect nothing."""
+        safeguards = SafeguardFinder(scanned, self.scanner)
+        selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
+        return {str(item.path[0]) for item in selected} - {
+            str(item.path[0])
+            for item in selected
+            if item.parent is None
+            or self.put_backs.dependencies.get((job.logical_id, item.printed_path)) != []
+            or safeguards.find(item)
+        }
 
     def _verify(self, job: RevertJob, verifier: WriteVerifier, sent: RevertResult) -> RevertResult:
         """Read the resource until it converges. If the write failed or its wait timed out, read it once."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
+from itertools import groupby
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.core.errors import UpdateInProgress, UpdateWithheld
+from driftwarden.core.errors import UpdateFailed, UpdateInProgress, UpdateWithheld
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation import list_updates, patches
@@ -29,12 +31,18 @@ from driftwarden.resources.spec.types import (
 )
 
 RequestField = tuple[str, Callable[[Any], Any]]
+_Step = Callable[[], "Iterable[_Step] | None"]
+"""Sends requests, and returns the steps that follow."""
 
 
-def apply_update(update: UpdateContext) -> None:
+def apply_update(update: UpdateContext, independent: Collection[str] = ()) -> None:
     """Execute the type's writes in declaration order.
 
     A write that contains a mask or reference is skipped and recorded in `update.withheld`.
+
+    Args:
+        update: The values and API access.
+        independent: The lists that are still written after another write has failed.
 
     Raises:
         UpdateFailed: A write failed. Earlier writes are not rolled back.
@@ -52,7 +60,7 @@ def apply_update(update: UpdateContext) -> None:
         patch = update.limit_to(update.drifted - names)
         _run_writes(patch)
         update = patch.switch_declaration(spec).limit_to(names)
-    _run_writes(update)
+    _run_writes(update, independent)
     if update.has_timed_out:
         raise UpdateInProgress("it was still being updated when the wait timed out")
 
@@ -72,19 +80,48 @@ def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> N
             _send(write, update, update.fill(write.params), fields)
 
 
-def _run_writes(update: UpdateContext) -> None:
-    for write in update.spec.writes:
-        with _record_withheld(update, *_list_paths(update, write)):
-            if isinstance(write, CustomWrite):
-                if any(map(update.differs, _list_paths(update, write))):
-                    _run_check(write, update)
-                    write.run(update)
-            elif isinstance(write, TagWrite):
-                _update_tags(write, update)
-            elif isinstance(write, ListWrite):
-                _update_lists(write, update)
-            elif write.when is None or write.when(update):
-                _write(write, update)
+def _run_writes(update: UpdateContext, independent: Collection[str] = ()) -> None:
+    errors: list[UpdateFailed] = []
+    # Adjacent lists send all their additions before any removal.
+    for _, group in groupby(update.spec.writes, lambda write: _is_list(write) or write):
+        steps: list[tuple[AnyWrite, _Step]] = [(w, partial(_start_write, w, update)) for w in group]
+        while steps:
+            write, step = steps.pop(0)
+            try:
+                if not errors or _is_independent(write, update, independent):
+                    with _record_withheld(update, *_list_paths(update, write)):
+                        steps += ((write, removal) for removal in step() or ())
+            except UpdateFailed as error:
+                errors.append(error)
+    if errors:
+        raise errors[0] if len(errors) == 1 else UpdateFailed("; ".join(map(str, errors)))
+
+
+def _is_independent(write: AnyWrite, update: UpdateContext, names: Collection[str]) -> bool:
+    paths = filter(update.differs, _list_paths(update, write))
+    return isinstance(write, ListWrite | CustomWrite) and all(path in names for path in paths)
+
+
+def _is_list(write: AnyWrite) -> bool:
+    return isinstance(write, ListWrite) or (isinstance(write, CustomWrite) and write.remove is not None)
+
+
+def _start_write(write: AnyWrite, update: UpdateContext) -> Iterator[_Step]:
+    """Send a write, except for the removals of a list. Yield a step for each of those."""
+    if isinstance(write, CustomWrite):
+        if any(map(update.differs, _list_paths(update, write))):
+            _run_check(write, update)
+            write.run(update)
+            yield from [partial(write.remove, update)] if write.remove else ()
+    elif isinstance(write, TagWrite):
+        _update_tags(write, update)
+    elif isinstance(write, ListWrite):
+        for path, prop in get_written_properties(update.spec, write).items():
+            if update.differs(path):
+                _run_check(write, update)
+                yield from list_updates.add_elements(write, update, path, prop)
+    elif write.when is None or write.when(update):
+        _write(write, update)
 
 
 def _run_service_checks(update: UpdateContext) -> None:
@@ -173,13 +210,6 @@ def _unsets(write: AnyWrite, prop: Prop) -> bool:
         if isinstance(write, CustomWrite)
         else not isinstance(write, ListWrite) or bool(write.remove)
     )
-
-
-def _update_lists(write: ListWrite, update: UpdateContext) -> None:
-    for path, prop in get_written_properties(update.spec, write).items():
-        if update.differs(path):
-            _run_check(write, update)
-            list_updates.update_list(write, update, path, prop)
 
 
 def _update_tags(write: TagWrite, update: UpdateContext) -> None:

@@ -311,6 +311,19 @@ def test_full_list_removes_an_element_before_retrying(run_update: RunUpdate) -> 
     ]
 
 
+def test_element_that_made_room_in_vain_is_added_again(run_update: RunUpdate, requests: Any) -> None:
+    spec = make_list_type("iam", replace(GROUPS, limit_exceeded_code="LimitExceeded"))
+    with pytest.raises(UpdateFailed, match="LimitExceeded"):
+        run_list_update(
+            run_update, spec, ["a", "b"], ["c"], responses={"AddUserToGroup": ["LimitExceeded"] * 2}
+        )
+    assert [(operation, params["GroupName"]) for operation, params in requests[0][1:]] == [
+        ("RemoveUserFromGroup", "b"),
+        ("AddUserToGroup", "c"),
+        ("AddUserToGroup", "b"),
+    ]
+
+
 def test_already_removed_element_is_not_an_error(run_update: RunUpdate) -> None:
     spec = make_list_type("iam", replace(GROUPS, already_removed_codes=("NoSuchEntity",)))
     assert (

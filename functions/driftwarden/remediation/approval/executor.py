@@ -26,6 +26,7 @@ from driftwarden.remediation.plan_models import (
     RemovableResource,
     RevertStatus,
 )
+from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter
 from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertResult
 from driftwarden.scan.stack import StackScanDetails
@@ -115,9 +116,23 @@ class PlanExecutor:
             else:
                 ready.append(remaining)
         reverter = self.stack.create_reverter()
-        reverter = replace(reverter, settings=replace(reverter.settings, only=scan.settings.only))
+        reverter = replace(
+            reverter,
+            settings=replace(reverter.settings, only=scan.settings.only),
+            put_backs=self._load_put_backs(plan.plan, decision, scan),
+        )
         # The reverter plans each resource again, and compares that with the unlimited plan.
         self._revert_in_batches(reverter, unlimited, ready, record)
+
+    def _load_put_backs(
+        self, plan: PlanContent, decision: Decision, scan: StackScanDetails
+    ) -> PutBackTracker:
+        """Return a tracker that knows of the conflicts and of the results of earlier attempts."""
+        put_backs = PutBackTracker(scan.scanner.context, plan.list_items())
+        for name, result in self.audit_store.get_results(decision).items():
+            if result.status is not RevertStatus.STARTED:
+                put_backs.record(name, result.status, [item.path_segments for item in result.remaining])
+        return put_backs
 
     def _revert_in_batches(
         self, reverter: Reverter, current: PlanContent, tasks: list[RevertTask], record: _ResultRecorder

@@ -217,6 +217,7 @@ KEY = ParentType(
         ),
     ),
     writes=(_ENABLE, _KEY_DESCRIPTION, _ROTATE, _TAGS, _KEY_POLICY, _DISABLE),
+    alternatives=(("Grants", "KeyPolicy"),),
 )
 
 _ALIAS = Write("UpdateAlias", {"AliasName": "{id}"})

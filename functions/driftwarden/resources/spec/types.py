@@ -290,6 +290,8 @@ class ResourceType:
         implied: Defaults that count as declared, because cdkd can capture them before they take effect.
         dependencies: The fields that must change when others are reverted, in order of evaluation.
         writes: All writes, in execution order. Empty if the type cannot be updated in place.
+        alternatives: Groups of properties and child collections whose elements can replace each other, such
+            as inline and managed policies. `writes` must add to all of a group before it removes from any.
         recreation: How a revert puts back a deleted resource of this type, if it can.
         follow_up: The step that reverted values need to take effect, whichever API writes them.
         update_handler: What a Cloud Control update must take into account, if the resource gets one.
@@ -332,6 +334,7 @@ class ResourceType:
     implied: Mapping[str, Any] = field(default_factory=dict)
     dependencies: tuple[Dependency, ...] = ()
     writes: tuple[AnyWrite, ...] = ()
+    alternatives: tuple[tuple[str, ...], ...] = ()
     recreation: Recreation | None = None
     follow_up: FollowUp | None = None
     update_handler: UpdateHandler = field(default_factory=UpdateHandler)

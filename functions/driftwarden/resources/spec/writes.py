@@ -98,7 +98,7 @@ class TagWrite:
 class ListWrite:
     """The operations that add and remove elements of a list property.
 
-    Only the difference is sent, additions first.
+    Only the difference is sent, additions first. Adjacent list writes send all their additions first.
 
     Attributes:
         add: Operation that adds elements. If equal to `remove`, one request carries all changes.
@@ -110,7 +110,8 @@ class ListWrite:
         batched: True to send all elements in one request, or the maximum number per request.
         check: Raises UpdateFailed if no request may be sent.
         already_removed_codes: Error codes that mean the element is already removed.
-        limit_exceeded_code: Error code for a full list. An extra element or batch is then removed first.
+        limit_exceeded_code: Error code for a full list. An extra element or batch is then removed first, and
+            added again if the addition still fails.
         wait_until: After each request, the main call is polled until this returns true.
     """
 
@@ -137,6 +138,7 @@ class CustomWrite:
     Attributes:
         run: Called if one of its properties drifted. Sends requests with `ResourceUpdate.call`.
         calls: Operations it may call: names, or `Write`s with only operation, service and action.
+        remove: Sends the removals, after `run` and the additions of adjacent list writes.
         check: Raises UpdateFailed if it must not run.
         can_unset: Whether it can also unset its properties.
         writes_all_properties: Whether it handles every property, including those without a `Prop`.
@@ -145,6 +147,7 @@ class CustomWrite:
     run: Callable[[ResourceUpdate], None]
     calls: tuple[Write | str, ...] = ()
     _: KW_ONLY
+    remove: Callable[[ResourceUpdate], None] | None = None
     check: Callable[[ResourceUpdate], None] | None = None
     can_unset: bool = True
     writes_all_properties: bool = False
@@ -159,14 +162,12 @@ class Recreation:
         is_grant: Whether the attachment can allow access, so that it is restored only if it is selected. A
             policy that only denies never is a grant.
         requires: Returns the attachments of the stack without which AWS rejects a write to the resource.
-        precedes_removals: Whether it is put back before any removal, which may be that of its replacement.
     """
 
     writes: tuple[Write | CustomWrite, ...]
     _: KW_ONLY
     is_grant: bool = True
     requires: Callable[[ResourceState, SiblingLookup], list[ResourceState]] = lambda *_: []
-    precedes_removals: bool = False
 
 
 AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"

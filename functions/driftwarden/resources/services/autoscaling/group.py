@@ -383,6 +383,7 @@ AUTO_SCALING_GROUP = ParentType(
     },
     dependencies=GROUP_DEPENDENCIES,
     writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),
+    alternatives=(tuple(_ATTACHED),),
     follow_up=FollowUp(
         "running instances keep the configuration that they were launched with until they are replaced",
         lambda group, _: [

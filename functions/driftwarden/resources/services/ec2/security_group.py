@@ -93,19 +93,15 @@ DIRECTIONS: Final = {
 _VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions", "RevokeSecurityGroup")
 
 
-def _set_rules(update: ResourceUpdate) -> None:
+def _set_rules(name: str, update: ResourceUpdate) -> None:
     """Apply the rule difference, authorizing before revoking so that connections are not interrupted."""
-    drifted = [name for name in DIRECTIONS if update.differs(name)]
-    for name in drifted:
-        if name not in update.desired:
-            raise UpdateFailed(f"the baseline has no {name}, so the rules to keep are unknown")
-    changes = {name: dict(zip(_VERBS, _diff_rules(update, name), strict=True)) for name in drifted}
-    for verb in _VERBS:
-        for name in drifted:
-            direction, peers = DIRECTIONS[name]
-            for rule in changes[name][verb]:
-                request = {"GroupId": update.id, "IpPermissions": [build_permission(rule, peers)]}
-                update.call(f"{verb}{direction}", request, already_applied_codes=_ALREADY_APPLIED_CODES)
+    if name not in update.desired:
+        raise UpdateFailed(f"the baseline has no {name}, so the rules to keep are unknown")
+    direction, peers = DIRECTIONS[name]
+    for verb, rules in zip(_VERBS, _diff_rules(update, name), strict=True):
+        for rule in rules:
+            request = {"GroupId": update.id, "IpPermissions": [build_permission(rule, peers)]}
+            update.call(f"{verb}{direction}", request, already_applied_codes=_ALREADY_APPLIED_CODES)
 
 
 _ALREADY_APPLIED_CODES: Final = ("InvalidPermission.Duplicate", "InvalidPermission.NotFound")
@@ -172,17 +168,11 @@ _TO_PORT: Final = Prop(
     default=-1, normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference"
 )
 
-_RULES = CustomWrite(
-    _set_rules,
-    (
-        "AuthorizeSecurityGroupIngress",
-        "UpdateSecurityGroupRuleDescriptionsIngress",
-        "RevokeSecurityGroupIngress",
-        "AuthorizeSecurityGroupEgress",
-        "UpdateSecurityGroupRuleDescriptionsEgress",
-        "RevokeSecurityGroupEgress",
-    ),
-    check=_check_egress_remains,
+_INGRESS_RULES, _EGRESS_RULES = (
+    CustomWrite(
+        partial(_set_rules, name), tuple(verb + direction for verb in _VERBS), check=_check_egress_remains
+    )
+    for name, (direction, _) in DIRECTIONS.items()
 )
 
 
@@ -253,7 +243,7 @@ SECURITY_GROUP = ResourceType(
         "GroupName": Prop(),
         "SecurityGroupEgress": Prop(
             read=_read_egress,
-            write=_RULES,
+            write=_EGRESS_RULES,
             warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
             owned_by=_build_sibling_rule_finder("Egress"),
             detachable=True,
@@ -267,7 +257,7 @@ SECURITY_GROUP = ResourceType(
         "SecurityGroupIngress": Prop(
             read=_read_ingress,
             never_defaulted=True,
-            write=_RULES,
+            write=_INGRESS_RULES,
             warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
             owned_by=_build_sibling_rule_finder("Ingress"),
             detachable=True,
@@ -281,7 +271,7 @@ SECURITY_GROUP = ResourceType(
         "VpcId": Prop(),
     },
     to_capture_format=dict.fromkeys(DIRECTIONS, _split_declared_rules),
-    writes=(_RULES, TAGS),
+    writes=(_INGRESS_RULES, _EGRESS_RULES, TAGS),
     update_handler=UpdateHandler(
         not_resent=("SecurityGroupIngress.*.SourceSecurityGroupName",),
         evidence="UserIdGroupPair reference: outside a default VPC, a group is named by its id",

@@ -202,6 +202,7 @@ LISTENER = ParentType(
         ),
     ),
     writes=(_LISTENER, _ATTRIBUTES, common.TAGS),
+    alternatives=(("AdditionalCertificates", "Certificates"), ("DefaultActions", "Rules")),
     update_handler=UpdateHandler(
         resent_if_known=("DefaultActions.*.AuthenticateOidcConfig.ClientSecret",),
         finalize_model=_finalize_actions,

@@ -129,14 +129,14 @@ POLICY = ResourceType(
         "Users": Prop(write=_DOCUMENTS),
     },
     writes=(_DOCUMENTS,),
-    recreation=Recreation((_DOCUMENTS,), precedes_removals=True),
+    recreation=Recreation((_DOCUMENTS,)),
 )
 
 GROUP_POLICY, ROLE_POLICY, USER_POLICY = (
     ResourceType(
         name=f"AWS::IAM::{kind}Policy",
         service="iam",
-        recreation=Recreation((Write(f"Put{kind}Policy"),), precedes_removals=True),
+        recreation=Recreation((Write(f"Put{kind}Policy"),)),
     )
     for kind in ("Group", "Role", "User")
 )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.resources.services.iam.common import NOT_FOUND, get_sibling_policy_names
 from driftwarden.resources.spec.converters import json_document
@@ -44,22 +46,28 @@ def build_inline_policies_write(kind: str) -> CustomWrite:
     """Build the write for the inline policies of a `Role`, `User` or `Group`."""
     put, delete = f"Put{kind}Policy", f"Delete{kind}Policy"
 
-    def run(update: ResourceUpdate) -> None:
-        """Put and delete inline policies, skipping those owned by an AWS::IAM::Policy."""
+    def diff(update: ResourceUpdate) -> list[list[Any]]:
+        """Return the changed and the extra policies, except those owned by an AWS::IAM::Policy."""
         sibling_owned = get_sibling_policy_names(update.read_context, f"{kind}s")
-        changed, extra = (
+        return [
             [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
             for policies in update.diff_entries("Policies", "PolicyName")
-        )
-        empty = [policy["PolicyName"] for policy in changed if not policy.get("PolicyDocument")]
-        if empty:
-            raise UpdateFailed(f"the baseline has no document for the inline policy {empty[0]}")
-        for policy in changed:
-            document = json_document.write(policy["PolicyDocument"])
+        ]
+
+    def put_changed(update: ResourceUpdate) -> None:
+        # Deleted policies are first, because an edited one may have taken over their statements.
+        live = [policy["PolicyName"] for policy in update.live.get("Policies") or ()]
+        for policy in sorted(diff(update)[0], key=lambda policy: policy["PolicyName"] in live):
+            if not policy.get("PolicyDocument"):
+                raise UpdateFailed(
+                    f"the baseline has no document for the inline policy {policy['PolicyName']}"
+                )
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
-            update.call(put, {**name, "PolicyDocument": document})
-        for policy in extra:
+            update.call(put, {**name, "PolicyDocument": json_document.write(policy["PolicyDocument"])})
+
+    def delete_extra(update: ResourceUpdate) -> None:
+        for policy in diff(update)[1]:
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
             update.call(delete, name, already_applied_codes=NOT_FOUND)
 
-    return CustomWrite(run, (put, delete))
+    return CustomWrite(put_changed, (put, delete), remove=delete_extra)

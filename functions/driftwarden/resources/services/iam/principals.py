@@ -222,6 +222,7 @@ ROLE = ResourceType(
         _ROLE_INLINE,
         _ROLE_TAGS,
     ),
+    alternatives=(("ManagedPolicyArns", "Policies"),),
 )
 
 _USER_BOUNDARY, _DELETE_USER_BOUNDARY = _build_boundary_writes("User")
@@ -315,6 +316,7 @@ USER = ParentType(
         "UserName": Prop(),
     },
     writes=(_USER_BOUNDARY, _DELETE_USER_BOUNDARY, _USER_MANAGED, _USER_GROUPS, _USER_INLINE, _USER_TAGS),
+    alternatives=(("Groups", "ManagedPolicyArns", "Policies"),),
     update_handler=UpdateHandler(
         # A login profile requires its password, and sending it again would reset the one that the user chose.
         not_resent=("LoginProfile.Password",),
@@ -347,6 +349,7 @@ GROUP = ParentType(
         "Policies": _build_inline_policies_prop("Group", _GROUP_INLINE),
     },
     writes=(_GROUP_MANAGED, _GROUP_INLINE),
+    alternatives=(("ManagedPolicyArns", "Policies"),),
 )
 
 
