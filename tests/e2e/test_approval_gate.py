@@ -76,7 +76,7 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
     run = operators.open("Ledger", findings=findings)
     reopened = operators.request("Ledger", reason="the same again", findings=findings)
     refused["a selection"] = operators.decide(run, "approve", resources=["Currency"])
-    refused["a mistyped id"] = operators.request("Ledger", findings=[f"{findings[0][:13]}00000000"])
+    refused["a mistyped id"] = operators.request("Ledger", findings=[f"{findings[0][:13]}{'0' * 24}"])
     refused["a mistyped nested stack"] = operators.request("Ledger~Nothing")
     operators.decide(run, "approve")
     subset = _wait_for_outcome(operators, run, "Ledger")

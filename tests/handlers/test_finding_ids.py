@@ -10,9 +10,8 @@ import boto3
 import pytest
 
 from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import compute_finding_id, find_stack, select_findings
+from driftwarden.core.finding_ids import compute_finding_id, find_stack
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from tests.handlers.shop_stack import REFERENCE, ShopStack, drift, edit, get_changes, queue, run, shop
 
@@ -20,6 +19,7 @@ __all__ = ["queue", "shop"]
 
 SHOP = StackId("123456789012", "us-east-1", "Shop")
 TIMEOUT = compute_finding_id(SHOP, "Orders", "VisibilityTimeout")
+TOKENS = [f"ghp_{letter}7Qx2LmZ9vT4kR8sW1nY5cH3jF6dP0uGe2Ba" for letter in "AB"]
 
 
 def test_id_is_the_same_in_every_output(harness: Any, queue: ShopStack) -> None:
@@ -55,7 +55,9 @@ def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (f"{TIMEOUT[:13]}00000000", "did not find"),
+        (TIMEOUT[:13] + "0" * 24, "did not find"),
+        (TIMEOUT[:21], "from release 0.3.0"),
+        (TIMEOUT[:-1], "cut off"),
         (f"{'0' * 12}{TIMEOUT[12:]}", "none of the selected stacks"),
     ],
 )
@@ -66,15 +68,59 @@ def test_mistyped_id_changes_nothing(text: str, message: str, queue: ShopStack) 
     assert get_changes(queue.scan())
 
 
-def test_id_does_not_depend_on_a_secret_in_the_path(harness: Any, queue: ShopStack) -> None:
+def test_short_id_still_finds_the_complete_one(queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5, DelaySeconds=9)
+    queue.scan()
+    assert [e["findingId"] for e in run("history", TIMEOUT[:21], "--json").reports["events"]] == [TIMEOUT]
+
+
+def set_tags(queue: ShopStack, tags: dict[str, str]) -> dict[str, str]:
+    """Replace the queue's tags, and return the ids of a scan by masked path."""
+    sqs = boto3.client("sqs")
+    if old := sqs.list_queue_tags(QueueUrl=queue.url).get("Tags"):
+        sqs.untag_queue(QueueUrl=queue.url, TagKeys=list(old))
+    sqs.tag_queue(QueueUrl=queue.url, Tags=tags)
+    return {finding["path"]: finding["id"] for finding in queue.scan()["findings"]}
+
+
+def revert(finding_id: str) -> Any:
+    return run("drift", "--strict", "--only", finding_id, "--revert", "--yes")
+
+
+def test_id_does_not_depend_on_a_secret_in_the_path(queue: ShopStack) -> None:
+    first, second = (set_tags(queue, {key: "copy"}) for key in TOKENS)
+    assert (first, list(first)) == (second, ["Tags.***"])
+
+
+def test_id_of_a_masked_key_stays_with_its_entry(harness: Any, queue: ShopStack) -> None:
+    (old,) = set_tags(queue, {TOKENS[1]: "old"}).values()
+    harness.alerts()
+    ids = set_tags(queue, {TOKENS[0]: "new", TOKENS[1]: "old"})
+    assert ids["Tags.***~2"] == old != ids["Tags.***"]
+    assert ids["Tags.***"] in drift("--strict", "--format", "asff").out
+    assert ids["Tags.***"] in run("history", "Shop").out
+    assert revert(old).status == 0
+    assert "did not find" in revert(old).output
+    assert harness.sqs.list_queue_tags(QueueUrl=queue.url)["Tags"] == {TOKENS[0]: "new"}
+
+
+def test_ids_of_masked_keys_that_look_alike_select_nothing(queue: ShopStack) -> None:
+    ids = set(set_tags(queue, dict.fromkeys(TOKENS, "copy")).values())
+    assert ["selects nothing" in revert(text).output for text in ids] == [True, True]
+    set_tags(queue, {TOKENS[1]: "copy"})
+    assert ["did not find" in revert(text).output for text in ids] == [True, True]
+
+
+def test_id_selects_nothing_if_key_and_value_are_masked(queue: ShopStack) -> None:
     secret = "Blue7-Harbor-Quartz-91"
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": secret}))
     queue.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
     queue.write_state()
-    harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"login": secret, secret: "copy"})
-    (finding,) = queue.scan()["findings"]
-    assert "***" in finding["path"].replace("\\", "")
-    assert finding["id"] == compute_finding_id(SHOP, "Orders", finding["path"])
+    (text,) = set_tags(queue, {"login": secret, secret: "copy"}).values()
+    assert text == compute_finding_id(SHOP, "Orders", "Tags.***")
+    result = revert(text)
+    assert (result.status, "--only: Orders:Tags.***" in result.output) == (1, True)
+    assert secret not in result.output
 
 
 def test_stack_is_found_among_ten_thousand_and_only_its_parent_is_listed() -> None:
@@ -96,7 +142,7 @@ def test_stack_is_found_among_ten_thousand_and_only_its_parent_is_listed() -> No
     assert listed == [stacks[77]]
 
 
-def test_collisions_are_errors(queue: ShopStack) -> None:
+def test_stacks_with_the_same_digest_are_an_error() -> None:
     seen: dict[str, StackId] = {}
     stacks = (replace(SHOP, name=f"Shop~Child{number}") for number in range(100_000))
     pair = next(
@@ -108,7 +154,3 @@ def test_collisions_are_errors(queue: ShopStack) -> None:
         find_stack([compute_finding_id(pair[0], "A", "B")], pair)
     with pytest.raises(UsageError, match="different stacks"):
         find_stack([TIMEOUT, compute_finding_id(pair[0], "A", "B")], pair)
-    edit(queue, VisibilityTimeout=5)
-    (finding,) = ScanReport.model_validate(queue.scan()).findings
-    with pytest.raises(UsageError, match="matches Orders:VisibilityTimeout and Other"):
-        select_findings([TIMEOUT], [finding, replace(finding, logical_id="Other")])

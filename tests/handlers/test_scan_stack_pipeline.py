@@ -50,7 +50,7 @@ def test_drift_produces_alert(
     (alert,) = harness.alerts()
     assert json.loads(alert["Message"])["findings"] == [
         {
-            "id": "0548092cd4b1-92d7b542",
+            "id": "0548092cd4b1-92d7b5422a6348c9a99fa226",
             "logicalId": "Orders",
             "type": "AWS::SQS::Queue",
             "path": "VisibilityTimeout",

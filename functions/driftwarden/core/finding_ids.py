@@ -1,4 +1,4 @@
-"""Short finding ids, such as `3f0c6b5d6a1e-4d0f8f1d`.
+"""Finding ids, such as `3f0c6b5d6a1e-4d0f8f1d92b7c05e6a13f8d4`.
 
 The first part identifies the stack: six digits for its top-level stack, and six for the stack itself. A stack
 is therefore found by hashing the names of the top-level stacks, and nothing is stored. The second part starts
@@ -14,11 +14,12 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import StackId
 
-FINDING_ID_PATTERN: Final = r"^[0-9a-f]{12}-[0-9a-f]{8}$"
+FINDING_ID_PATTERN: Final = r"^[0-9a-f]{12}-[0-9a-f]{8,24}$"
+"""Also matches the start of an id, which is what release 0.3.0 printed."""
+_FINDING_DIGITS: Final = 24
+"""96 bits. Whoever edits a resource chooses the hashed names, and needs 2^48 hashes to find a collision."""
 _ROOT_DIGITS: Final = 6
 
 
@@ -36,12 +37,17 @@ def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") ->
 
 def compute_finding_id(stack: StackId, logical_id: str, path: str) -> str:
     """Return a finding's id. The arguments are those of `compute_finding_key`."""
-    return f"{_digest_stack(stack)}-{compute_finding_key(stack, logical_id, path)[:8]}"
+    return f"{_digest_stack(stack)}-{compute_finding_key(stack, logical_id, path)[:_FINDING_DIGITS]}"
 
 
 def is_finding_id(text: str) -> bool:
     """Return whether an argument has the form of a finding id."""
     return bool(re.fullmatch(FINDING_ID_PATTERN, text))
+
+
+def is_short_id(text: str) -> bool:
+    """Return whether a finding id lacks its last digits."""
+    return len(text.partition("-")[2]) < _FINDING_DIGITS
 
 
 def find_stack(
@@ -70,27 +76,6 @@ def find_stack(
         names = " and ".join(f"{stack.name} in {stack.region}" for stack in matches)
         raise UsageError(f"The id {ids[0]} matches the stacks {names}. Name the stack instead of the id.")
     return matches[0] if matches else None
-
-
-def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings of a scan that have these ids.
-
-    Raises:
-        UsageError: No finding has one of the ids, or several have.
-    """
-    selected = []
-    for text in sorted(set(ids)):
-        matches = [finding for finding in findings if finding.id == text]
-        if not matches:
-            raise UsageError(
-                f"The scan did not find {text}. The id is mistyped, the finding has ended, or its resource "
-                "could not be read. Scan the stack to see its current findings."
-            )
-        if len(matches) > 1:
-            names = " and ".join(f"{match.logical_id}:{format_path(match.path)}" for match in matches)
-            raise UsageError(f"The id {text} matches {names}. Select one by its path, or the whole stack.")
-        selected += matches
-    return selected
 
 
 def _digest_stack(stack: StackId) -> str:

@@ -110,6 +110,11 @@ class Finding:
     awaits_deployment: bool = False
     status: FindingStatus | None = None
 
+    @property
+    def masked_id(self) -> str:
+        """The id if the path has a mask, because it then cannot be computed from the path. Otherwise ""."""
+        return self.id if any("***" in str(segment) for segment in self.path) else ""
+
 
 class GapCause(StrEnum):
     """Why a path was not compared. Reports store it, so a new value needs a new schema version."""

@@ -49,7 +49,9 @@ class StackFilter:
     def matches(self, stack: StackId, finding_id: str, construct_path: str) -> bool:
         """Return whether a finding in one of the selected stacks is selected."""
         return not self.names or any(
-            name in (finding_id, stack.account) or matches_stack(name, stack.ref, [construct_path])
+            name == stack.account
+            or (is_finding_id(name) and finding_id.startswith(name))
+            or matches_stack(name, stack.ref, [construct_path])
             for name in self.names
         )
 

@@ -324,11 +324,14 @@ class PlanContent(ExtensibleModel):
     """Set by the gate: the highest severity of the risks and of the items."""
     scope: PlanScope | None = None
     """Set by the gate, which applies every change and removal."""
+    masked_ids: dict[str, str] = Field(default={})
+    """Set by the gate: the ids of the findings whose path has a mask, by `LOGICAL_ID:PATH`."""
     _order: tuple[str, ...] = PrivateAttr(default=())
 
     def get_finding_id(self, logical_id: str, path: str) -> str:
         """Return the id of the finding that an item undoes."""
-        return compute_finding_id(self.stack_id, logical_id, path)
+        masked_id = self.masked_ids.get(f"{logical_id}:{path}")
+        return masked_id or compute_finding_id(self.stack_id, logical_id, path)
 
     def list_items(self) -> list[tuple[str, PlanItem]]:
         """Return each change and removal with its logical id."""

@@ -15,8 +15,7 @@ from typing import TYPE_CHECKING
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.findings import Finding, Suppression, SuppressionKind, counts_as_drift
+from driftwarden.core.findings import Suppression, SuppressionKind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
@@ -25,6 +24,7 @@ from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, Se
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.scan.custom_resources import CustomResources
+from driftwarden.scan.finding_ids import assign_ids
 from driftwarden.scan.identifiers import add_identifiers
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.rules import RuleMatcher
@@ -66,7 +66,8 @@ class StackEvaluator:
             )
         resource = self._rules.acknowledge_gaps(result.record, resource)
         differences = tuple(self._decide(result, item) for item in _assign_printed_paths(result))
-        findings = tuple(self._assign_id(result.redact(item)) for item in differences)
+        stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
+        findings = tuple(assign_ids(stack, list(map(result.redact, differences))))
         is_drifted = any(f.path and counts_as_drift(f, self._scanner.policy) for f in findings)
         parents = {
             item.parent.path: item.parent for item in differences if item.parent and not item.is_expected
@@ -105,10 +106,6 @@ class StackEvaluator:
         )
         for reason, entries in groupby(unknown, itemgetter(0)):
             yield f"ownership could not be checked for {', '.join(name for _, name in entries)}. {reason}"
-
-    def _assign_id(self, finding: Finding) -> Finding:
-        stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
-        return replace(finding, id=compute_finding_id(stack, finding.logical_id, format_path(finding.path)))
 
     def _name_buckets(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Any stack can have a deployment's name and outputs, so the reader must see whose files applied."""

@@ -251,6 +251,13 @@ def test_masked_rules_are_rated_by_their_real_values_and_stay_distinct() -> None
         f"{name}.tcp:22:***~2": "high",
     }
     assert "10.9." not in repr(found)
+    (public,), (private,) = (
+        scan(record, {name: [rule(443, "10.9.0.0/16"), added]}).values()
+        for added in (rule(22), rule(22, "10.9.0.0/16"))
+    )
+    assert public.path == private.path
+    assert [public.id, private.id] == [item.id for item in found.values()]
+    assert public.id != private.id
 
 
 def test_template_mismatch_hides_the_secret_of_a_later_resource() -> None:

@@ -16,12 +16,12 @@ from driftwarden.core.errors import (
     StateError,
     UsageError,
 )
-from driftwarden.core.finding_ids import select_findings
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StackState
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.scan.finding_ids import select_findings
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets import Redactor

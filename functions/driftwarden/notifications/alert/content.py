@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
@@ -100,9 +99,7 @@ def _build_history_fields(summary: AlertSummary, limit: int) -> dict[str, Any]:
     counts["overwritten"] = sum(finding.state is FindingState.OVERWRITTEN for finding in changes.closed)
     counts["unverified"] = len(summary.unverified)
     reported = {document.get_key(finding): finding for finding in document.findings if finding.suppression}
-    accepted = {
-        f.fingerprint: compute_finding_id(document.stack_id, f.logical_id, f.path) for f in changes.accepted
-    }
+    accepted = {f.fingerprint: f.get_id(document.stack_id) for f in changes.accepted}
     optional = {
         "accepted": [
             _build_accepted_fields(document, reported.get(f.key)) | _build_tracked_fields(summary, f)
@@ -138,7 +135,7 @@ def _build_tracked_fields(summary: AlertSummary, finding: TrackedFinding) -> dic
     }
     return _shorten_texts(
         {
-            "id": compute_finding_id(summary.document.stack_id, finding.logical_id, finding.path),
+            "id": finding.get_id(summary.document.stack_id),
             "logicalId": finding.logical_id,
             "type": finding.type,
             "path": finding.path,

@@ -14,7 +14,6 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
@@ -151,7 +150,7 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
     identifiers = defaultdict(str, document.get_identifiers(finding))
     return FindingDetail(
         key=tracked.key,
-        id=compute_finding_id(document.stack_id, tracked.logical_id, tracked.path),
+        id=tracked.get_id(document.stack_id),
         kind=finding.kind
         if tracked.type
         else "failed"

@@ -122,4 +122,5 @@ def _build_unlisted_finding(tracked: TrackedFinding, document: ScanReport) -> Fi
         kind=tracked.kind,
         severity=Severity(level=tracked.level, reason=reason, rule=tracked.rule),
         status=tracked.status,
+        id=tracked.get_id(document.stack_id),
     )

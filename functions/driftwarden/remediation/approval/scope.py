@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import select_findings
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.plan_models import (
@@ -25,6 +24,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.reports.display import format_suppression
 from driftwarden.scan.evaluation import apply_selection
+from driftwarden.scan.finding_ids import select_findings
 from driftwarden.scan.stack import StackScanDetails
 
 

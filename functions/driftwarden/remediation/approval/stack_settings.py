@@ -20,6 +20,7 @@ from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter
 from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
@@ -59,7 +60,10 @@ class RevertibleStack:
 
     def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
         """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
-        return plan_stack(scan or self.scan(), self._access_check)
+        scan = scan or self.scan()
+        plan = plan_stack(scan, self._access_check)
+        masked_ids = {format_location(f): f.id for f in scan.report.findings if f.masked_id}
+        return plan.model_copy(update={"masked_ids": masked_ids}) if masked_ids else plan
 
     def scan(self) -> StackScanDetails:
         """Scan the stack with the deployed scanner's settings.

@@ -71,9 +71,8 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
         },
         "ProductFields": {
             "driftwarden/version": __version__,
-            "driftwarden/id": compute_finding_id(
-                scan.stack_id, finding.logical_id, format_path(finding.path)
-            ),
+            "driftwarden/id": finding.masked_id
+            or compute_finding_id(scan.stack_id, finding.logical_id, format_path(finding.path)),
             "driftwarden/stack": scan.stack[:_MAX_NAME_LENGTH],
             "driftwarden/source": scan.source.value,
             "driftwarden/path": shorten(format_path(finding.path), _MAX_NAME_LENGTH) or "(the resource)",

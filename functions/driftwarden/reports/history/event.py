@@ -2,8 +2,9 @@
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final, Literal, Self
 
+from driftwarden.core.finding_ids import compute_finding_id, is_short_id
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
@@ -66,6 +67,14 @@ class FindingEvent(VersionedModel):
     @property
     def stack_id(self) -> StackId:
         return StackId(self.account, self.region, self.stack, self.source)
+
+    def complete_id(self) -> Self:
+        """Return the event with a complete finding id, if release 0.3.0 logged a short one."""
+        if not is_short_id(self.finding_id):
+            return self
+        return self.model_copy(
+            update={"finding_id": compute_finding_id(self.stack_id, self.logical_id, self.path)}
+        )
 
 
 def format_event(stack: StackId, **fields: object) -> str:

@@ -300,6 +300,7 @@ def _convert_finding(finding: Finding, evidence: ScanEvidence) -> TrackedFinding
         finding.severity.level,
         finding.live,
         type=finding.resource_type,
+        masked_id=finding.masked_id,
         construct_path=document.get_identifiers(finding).get("constructPath", ""),
         kind=finding.kind,
         revertible=finding.revertible,

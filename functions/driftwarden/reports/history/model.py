@@ -116,6 +116,7 @@ class TrackedFinding:
     """A finding tracked across scans. Timestamps are ISO 8601 in UTC.
 
     Attributes:
+        masked_id: See `Finding.masked_id`.
         reason: Why it has its severity. The text contains no value.
         digest: Hash of the redacted live value, which is not stored.
         variant: Hash of the path and that value without the resource's own names, to compare stacks.
@@ -145,6 +146,7 @@ class TrackedFinding:
     type: str
     construct_path: str = ""
     path: Annotated[str, AfterValidator(lambda text: format_path(parse_path(text)))] = ""
+    masked_id: Annotated[str, Field(pattern=r"^[0-9a-f-]{0,64}$")] = ""
     kind: Kind = Kind.MODIFIED
     level: SeverityLevel
     rule: str = ""
@@ -178,6 +180,10 @@ class TrackedFinding:
     delivered: dict[str, str] = field(default_factory=dict)
     key_fields: ClassVar[tuple[str, ...]] = ("key",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+    def get_id(self, stack: StackId) -> str:
+        """Return the id that names the finding in commands."""
+        return self.masked_id or compute_finding_id(stack, self.logical_id, self.path)
 
     @property
     def is_open(self) -> bool:
@@ -330,7 +336,7 @@ class FindingHistory(VersionedModel):
 
     def get_id(self, finding: TrackedFinding) -> str:
         """Return the id that names one of the findings in commands."""
-        return compute_finding_id(self.stack_id, finding.logical_id, finding.path)
+        return finding.get_id(self.stack_id)
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

@@ -1,0 +1,75 @@
+"""Give the findings of a scan their ids, and select findings by id.
+
+A masked path such as `Tags.***~2` is numbered by position, and a hash of the real key would let a reader test
+guesses. The id of such a finding therefore hashes what a reader sees of it: the value and the severity.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import compute_finding_id, is_short_id
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import ABSENT, StackId
+from driftwarden.reports.display import format_location
+from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.secrets.references import MASK
+
+
+def assign_ids(stack: StackId, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield all findings of one resource with their ids. One without an identity gets the id of its path."""
+    for finding, identity in zip(findings, _list_identities(findings), strict=True):
+        text = identity or format_path(finding.path)
+        yield replace(finding, id=compute_finding_id(stack, finding.logical_id, text))
+
+
+def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings of a scan that have these ids.
+
+    Raises:
+        UsageError: An id is short, no finding has it, or its finding has no identity.
+    """
+    selected = []
+    for text in sorted(set(ids)):
+        if is_short_id(text):
+            raise UsageError(
+                f"The id {text} is cut off or from release 0.3.0, and too short to name only one finding. "
+                "Copy the complete id from `driftwarden status` or from a new scan."
+            )
+        if not (finding := next((item for item in findings if item.id == text), None)):
+            raise UsageError(
+                f"The scan did not find {text}. The id is mistyped, the finding has ended, or its resource "
+                "could not be read. Scan the stack to see its current findings."
+            )
+        siblings = [item for item in findings if item.logical_id == finding.logical_id]
+        if _list_identities(siblings)[[item.id for item in siblings].index(text)] is None:
+            raise UsageError(
+                f"The id {text} selects nothing, because its masked entry cannot be told from others. "
+                f"Select the whole stack, or pass the path to --only: {format_location(finding)}"
+            )
+        selected.append(finding)
+    return selected
+
+
+def _list_identities(findings: Iterable[Finding]) -> list[str | None]:
+    """Return the text that identifies each finding of a resource, or None if it looks like another one."""
+    identities = list(map(_describe_identity, findings))
+    counts = Counter(identities)
+    return [identity if counts[identity] == 1 else None for identity in identities]
+
+
+def _describe_identity(finding: Finding) -> str | None:
+    if MASK not in (path := format_path(finding.path)):
+        return path
+    value = strip_fingerprints(to_json_value(finding.expected if finding.live is ABSENT else finding.live))
+    # The level from an ignore file is left out, because the CLI can use another file than the scanner.
+    level = finding.severity.built_in_level or finding.severity.level
+    parts = [re.sub(r'~\d+("?)$', r"\1", path), finding.live is ABSENT, level, value]
+    return None if value == MASK else json.dumps(parts, sort_keys=True)
