@@ -62,6 +62,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     stack.check_writer_exists()
     stack.check_writable()
     scan = stack.scan()
+    # The scan fetches only the secrets that it needs, but the requester may have typed any of them.
+    scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
     if isinstance(request, FindingsRequest):
         scope = resolve_findings(request.findings, scan)
     else:
@@ -80,7 +82,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         "resources": len(content.resources),
         "removals": len(content.removals),
         "refused": len(content.refused),
-        "requestedBy": request.requested_by,
+        "requestedBy": request.requested_by and stack.redactor.redact_text(request.requested_by),
         "why": "",
     }
     logger.info("Plan created", extra={"result": response})
@@ -98,7 +100,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
             environment.build_approval_links(plan),
             digests,
             environment.audit_store.get_editors(plan.plan),
-        ),
+        )
+        | {"reason": stack.redactor.redact_text(request.reason)},
         **find_next_run(environment.clients, plan.plan_id, environment.run_arn, environment.audit_store),
     }
 

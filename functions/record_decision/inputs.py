@@ -8,8 +8,7 @@ from pydantic import Field
 
 from driftwarden.remediation.approval.documents import PLAN_PREFIX_PATTERN
 from driftwarden.remediation.approval.rules import DecisionRequest
-from runtime.function import redactor
-from runtime.gate import GateEvent, Reason
+from runtime.gate import Actor, GateEvent, Reason
 
 
 class DecisionInput(GateEvent):
@@ -18,14 +17,14 @@ class DecisionInput(GateEvent):
     plan_id: str = Field(pattern=PLAN_PREFIX_PATTERN)
     decision: Literal["approve", "reject"]
     reason: Reason
-    decided_by: str | None = Field(default=None, max_length=512)
+    decided_by: Actor | None = None
 
     def to_request(self, execution: str) -> DecisionRequest:
         """Convert to a DecisionRequest attributed to the given `decide` execution ARN."""
         return DecisionRequest(
             plan_id=self.plan_id,
             decision=self.decision,
-            reason=redactor.redact_text(self.reason),
+            reason=self.reason,
             decided_by=self.decided_by,
             execution=execution,
         )
@@ -36,14 +35,14 @@ class CancellationInput(GateEvent):
 
     plan_id: str = Field(alias="cancel", pattern=PLAN_PREFIX_PATTERN)
     reason: Reason
-    requested_by: str | None = Field(default=None, max_length=512)
+    requested_by: Actor | None = None
 
     def to_request(self, execution: str) -> DecisionRequest:
         """Convert to a DecisionRequest attributed to the given `revert` execution ARN."""
         return DecisionRequest(
             plan_id=self.plan_id,
             decision="cancel",
-            reason=redactor.redact_text(self.reason),
+            reason=self.reason,
             decided_by=self.requested_by,
             execution=execution,
         )

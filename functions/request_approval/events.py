@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from pydantic import ConfigDict, Field
+from pydantic import ConfigDict, Field, model_validator
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
@@ -21,7 +21,7 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
-from runtime.gate import GateEvent, RunInput
+from runtime.gate import FreeText, GateEvent, RunInput, prefer_masked_reason
 
 
 class ApprovalRequestEvent(GateEvent):
@@ -53,7 +53,7 @@ def build_approval_request(
         task_token=token,
         execution=execution,
         requested_by=run.requested_by,
-        reason=redactor.redact_text(run.reason),
+        reason=run.reason,
         requested_at=format_timestamp(requested_at),
         expires_at=format_timestamp(requested_at + timedelta(seconds=timeout_seconds)),
         hidden_warnings=hidden_warnings,
@@ -69,13 +69,14 @@ class PartialRunInput(GateEvent):
     stack: str
     region: str
     source: SourceKind = SourceKind.CDKD
-    reason: str
-    requested_by: str | None = None
+    reason: FreeText
+    requested_by: FreeText | None = None
     plan_id: str | None = None
     number: int | None = None
     error: dict[str, Any] | None = None
     requester: str | None = None
     approver: str | None = None
+    _mask_reason = model_validator(mode="before")(prefer_masked_reason)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -120,7 +121,7 @@ class OutcomeEvent:
             execution=self.execution,
             ended_at=format_timestamp(self.ended_at),
             requested_by=run.requested_by,
-            reason=redactor.redact_text(run.reason),
+            reason=run.reason,
             decision=decision if genuine else None,
             results=results,
             verification=verification,

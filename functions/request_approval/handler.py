@@ -89,7 +89,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     # A scan may have updated the editors since the planner read them.
     review = build_review(plan, links, run.masked_values, run.review.get("editedBy"))
     # No decision is possible before the token is stored, so a false summary cannot be approved.
-    if run.review != review:
+    if {name: value for name, value in run.review.items() if name != "reason"} != review:
         raise UnverifiedInvocationError(
             f"The review in the input of {execution} does not match plan {run.plan_id}. No approval was "
             "requested. Request the revert again; if this recurs, check who changed the planner function."

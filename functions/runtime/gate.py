@@ -8,7 +8,16 @@ from datetime import UTC, datetime
 from functools import cached_property
 from typing import Annotated, Any, TypeAlias, TypeVar
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, StrictBool, ValidationError
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    Json,
+    StrictBool,
+    ValidationError,
+    model_validator,
+)
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.errors import (
@@ -53,8 +62,19 @@ def _validate_reason(text: str) -> str:
     return text
 
 
-Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_validate_reason)]
+def prefer_masked_reason(data: Any) -> Any:
+    """Return a state's data with the reason from the planner, which alone can mask the stack's secrets."""
+    review = data.get("review") if isinstance(data, dict) else None
+    return {**data, "reason": review["reason"]} if isinstance(review, dict) and "reason" in review else data
+
+
+_REDACT = AfterValidator(redactor.redact_text)
+FreeText = Annotated[str, _REDACT]
+"""Text that a person typed, with recognizable credentials masked."""
+Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_validate_reason), _REDACT]
 """The justification for a request or decision."""
+Actor = Annotated[str, Field(max_length=512), _REDACT]
+"""The self-reported name of a requester or approver."""
 
 
 class GateEvent(BaseModel):
@@ -74,7 +94,7 @@ class StepInvocation(GateEvent):
 
 class _Request(GateEvent):
     reason: Reason
-    requested_by: str | None = Field(default=None, max_length=512)
+    requested_by: Actor | None = None
 
 
 class FindingsRequest(_Request):
@@ -116,6 +136,9 @@ class RunInput(RevertRequest):
     source: SourceKind = SourceKind.CDKD
     decision: DecisionReference | None = None
     review: dict[str, Any] = {}
+    reason: FreeText
+    requested_by: FreeText | None = None
+    _mask_reason = model_validator(mode="before")(prefer_masked_reason)
 
     @property
     def masked_values(self) -> MaskedValueDigests:

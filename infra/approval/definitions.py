@@ -111,16 +111,18 @@ def build_run_definition(
                 "$.notification.ending",
                 {"StringEquals": "appliedNotConfirmed"},
                 "AppliedNotConfirmed",
-                "PartiallyReverted",
+                "CheckPartial",
+            ),
+            "CheckPartial": build_choice(
+                "$.notification.ending", {"StringEquals": "failed"}, "NotReverted", "PartiallyReverted"
             ),
             **{
                 name: {"Type": "Succeed"}
                 for name in ("Reverted", "AppliedNotConfirmed", "Rejected", "Cancelled", "Expired")
             },
-            "PartiallyReverted": {
-                "Type": "Fail",
-                "Error": "PartiallyReverted",
-                "CausePath": "$.notification.cause",
+            **{
+                name: {"Type": "Fail", "Error": name, "CausePath": "$.notification.cause"}
+                for name in ("PartiallyReverted", "NotReverted")
             },
             **_build_failure_states(),
         },
@@ -208,7 +210,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                     "stack.$": "$.plan.stack",
                     "region.$": "$.plan.region",
                     "source.$": "$.plan.source",
-                    "reason.$": "$.reason",
+                    "reason.$": "$.plan.review.reason",
                     "requestedBy.$": "$.plan.requestedBy",
                     # Approvers may read a run's input, but not its history, which contains the task token.
                     "review.$": "$.plan.review",

@@ -23,6 +23,8 @@ _OTHER_POLICY: Final = re.compile(
     r"(?:explicit deny in an?|because no) (service control policy|resource control policy"
     r"|resource-based policy|permissions boundary|VPC endpoint policy)"
 )
+# For example "because public policies are prevented by the BlockPublicPolicy setting" (S3 User Guide).
+_PUBLIC_ACCESS_BLOCK: Final = re.compile(r"\bBlockPublic(?:Policy|Acls)\b")
 
 
 def find_denied_action(message: str) -> str:
@@ -100,6 +102,11 @@ def advise_on_denied_write(action: str, message: str) -> str:
         action: IAM action to suggest if the message names none.
         message: Text of the access-denied error.
     """
+    if setting := _PUBLIC_ACCESS_BLOCK.search(message):
+        return (
+            f"No permission is missing: the resource or its account has the {setting[0]} setting. Turn that "
+            "off only if the access must be public, or else change the template"
+        )
     action = find_denied_action(message) or action
     advice = format_config_advice("extra_write_actions", [action])
     if action == "iam:PassRole" and (role := find_denied_resource(message)):

@@ -13,11 +13,11 @@ PatchOperation = dict[str, str]
 _ADDED_MAPS: Final = ("/requestModels", "/requestParameters", "/requestTemplates")
 """Maps whose missing keys need `add`. Others, such as stage variables, accept only `replace`.
 
-This and `_KEYED_LIST` follow Terraform's aws_api_gateway_method, _integration and _stage.
+This and `_KEYED_LISTS` follow Terraform's aws_api_gateway_method, _integration, _rest_api and _stage.
 """
 
-_KEYED_LIST: Final = "/cacheKeyParameters"
-"""The list whose elements are named in the path, not in the value."""
+_KEYED_LISTS: Final = ("/binaryMediaTypes", "/cacheKeyParameters")
+"""The lists whose elements are named in the path, not in the value."""
 
 
 def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[PatchOperation]:
@@ -50,6 +50,6 @@ def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[Pa
 
 
 def _build_list_operation(op: str, pointer: str, item: str) -> PatchOperation:
-    if pointer == _KEYED_LIST:
+    if pointer in _KEYED_LISTS:
         return {"op": op, "path": f"{pointer}/{escape_pointer_token(item)}", "value": ""}
     return {"op": op, "path": pointer, "value": item}

@@ -269,6 +269,7 @@ class RevertWorker:
             live=scanned.live,
             drifted=desired.drifted,
             omitted=complete.omitted,
+            independent=self._list_independent(job, scanned),
             timeouts=self.timeouts,
             pause=self.pause,
             check_stack=self.check_stack,
@@ -276,7 +277,7 @@ class RevertWorker:
         self.before_write(job.logical_id)
         sent = job.build_result(RevertStatus.UNCONFIRMED)
         try:
-            apply_update(update, self._list_independent(job, scanned))
+            apply_update(update)
         except UpdateNotSupported as error:
             return job.build_result(
                 RevertStatus.UPDATE_NOT_SUPPORTED,
@@ -312,11 +313,11 @@ class RevertWorker:
         )
         return _add_withheld(self._verify(job, verifier, sent), update.withheld)
 
-    def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> set[str]:
+    def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
         """Return the lists that only lose elements which replace nothing and protect nothing."""
         safeguards = SafeguardFinder(scanned, self.scanner)
         selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
-        return {str(item.path[0]) for item in selected} - {
+        return frozenset(str(item.path[0]) for item in selected) - {
             str(item.path[0])
             for item in selected
             if item.parent is None

@@ -74,6 +74,7 @@ class UpdateContext:
         live: All live properties.
         drifted: Names of the top-level properties to write.
         omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
+        independent: Names of the lists that are still written after another write has failed.
         withheld: Reason, by name, for each property skipped because it contains a mask or reference.
         requests: The writes so far. Copies share the list.
         warnings: What the requests do besides reverting. Copies share the list.
@@ -89,6 +90,7 @@ class UpdateContext:
         live: Properties,
         drifted: frozenset[str],
         omitted: frozenset[str] = frozenset(),
+        independent: frozenset[str] = frozenset(),
         timeouts: RevertTimeouts | None = None,
         pause: Callable[[float], None] = time.sleep,
         check_stack: Callable[[], None] = lambda: None,
@@ -105,6 +107,7 @@ class UpdateContext:
             del self.desired[name]
         self.drifted = drifted - self.withheld.keys()
         self.omitted = omitted
+        self.independent = independent
         self.spec = read_context.spec
         self.requests: list[WriteRequest] = []
         self.warnings: list[str] = []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from itertools import groupby
@@ -35,17 +35,14 @@ _Step = Callable[[], "Iterable[_Step] | None"]
 """Sends requests, and returns the steps that follow."""
 
 
-def apply_update(update: UpdateContext, independent: Collection[str] = ()) -> None:
+def apply_update(update: UpdateContext) -> None:
     """Execute the type's writes in declaration order.
 
     A write that contains a mask or reference is skipped and recorded in `update.withheld`.
 
-    Args:
-        update: The values and API access.
-        independent: The lists that are still written after another write has failed.
-
     Raises:
-        UpdateFailed: A write failed. Earlier writes are not rolled back.
+        UpdateFailed: A write failed. Earlier writes are not rolled back, and later ones are skipped unless
+            they are in `update.independent`.
         UpdateInProgress: Everything was sent, but AWS has not finished.
     """
     declaration = get_declaration(update.spec.name)
@@ -60,7 +57,7 @@ def apply_update(update: UpdateContext, independent: Collection[str] = ()) -> No
         patch = update.limit_to(update.drifted - names)
         _run_writes(patch)
         update = patch.switch_declaration(spec).limit_to(names)
-    _run_writes(update, independent)
+    _run_writes(update)
     if update.has_timed_out:
         raise UpdateInProgress("it was still being updated when the wait timed out")
 
@@ -80,7 +77,7 @@ def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> N
             _send(write, update, update.fill(write.params), fields)
 
 
-def _run_writes(update: UpdateContext, independent: Collection[str] = ()) -> None:
+def _run_writes(update: UpdateContext) -> None:
     errors: list[UpdateFailed] = []
     # Adjacent lists send all their additions before any removal.
     for _, group in groupby(update.spec.writes, lambda write: _is_list(write) or write):
@@ -88,7 +85,7 @@ def _run_writes(update: UpdateContext, independent: Collection[str] = ()) -> Non
         while steps:
             write, step = steps.pop(0)
             try:
-                if not errors or _is_independent(write, update, independent):
+                if not errors or _is_independent(write, update):
                     with _record_withheld(update, *_list_paths(update, write)):
                         steps += ((write, removal) for removal in step() or ())
             except UpdateFailed as error:
@@ -97,9 +94,9 @@ def _run_writes(update: UpdateContext, independent: Collection[str] = ()) -> Non
         raise errors[0] if len(errors) == 1 else UpdateFailed("; ".join(map(str, errors)))
 
 
-def _is_independent(write: AnyWrite, update: UpdateContext, names: Collection[str]) -> bool:
+def _is_independent(write: AnyWrite, update: UpdateContext) -> bool:
     paths = filter(update.differs, _list_paths(update, write))
-    return isinstance(write, ListWrite | CustomWrite) and all(path in names for path in paths)
+    return isinstance(write, ListWrite | CustomWrite) and all(path in update.independent for path in paths)
 
 
 def _is_list(write: AnyWrite) -> bool:

@@ -214,7 +214,8 @@ class GateHarness:
     def run(self, plan: dict[str, Any]) -> dict[str, Any]:
         """Return the input of a plan's run."""
         names = ("account", "stack", "region", "source", "planId", "number", "requestedBy", "review")
-        return {"reason": "undo", **{name: plan[name] for name in names if name in plan}}
+        reason = plan.get("review", {}).get("reason", "undo")
+        return {"reason": reason, **{name: plan[name] for name in names if name in plan}}
 
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""

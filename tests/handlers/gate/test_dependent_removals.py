@@ -219,7 +219,7 @@ class TestUnrelatedFailure:
     def test_added_policy_is_removed_if_a_setting_is_not_reverted(self, stack: Stack) -> None:
         stack.add_role("Role", {"intruder": FIX}, MaxSessionDuration=7200)
         stack.create_managed_policy("admin", attach_to="Role")
-        stack.revert("UpdateRole")
+        assert json.loads(stack.revert("UpdateRole"))["kind"] == "partiallyReverted"
         assert stack.list_policies() == []
 
     def test_added_denial_stays_if_a_setting_is_not_reverted(self, stack: Stack) -> None:

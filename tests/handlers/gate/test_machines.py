@@ -34,7 +34,7 @@ PLANNED = {
     "refused": 0,
     "requestedBy": None,
     "why": "",
-    "review": {},
+    "review": {"reason": REQUEST["reason"]},
 }
 
 
@@ -163,10 +163,15 @@ class TestRuns:
         assert (states[-2:], ended["status"]) == ([previous_state, last], status)
         assert ("execute" in script.interpreter.calls) is (response == "approve")
 
-    def test_partial_revert_fails_with_cause(self, script: ScriptedFunctions) -> None:
-        script.responses["notifyOutcome"][0]["ending"] = "partiallyReverted"
+    @pytest.mark.parametrize(
+        ("ending", "error"), [("partiallyReverted", "PartiallyReverted"), ("failed", "NotReverted")]
+    )
+    def test_incomplete_revert_fails_with_cause(
+        self, script: ScriptedFunctions, ending: str, error: str
+    ) -> None:
+        script.responses["notifyOutcome"][0]["ending"] = ending
         ended, _ = script.run()
-        assert (ended["status"], ended["error"]) == ("FAILED", "PartiallyReverted")
+        assert (ended["status"], ended["error"]) == ("FAILED", error)
         assert ended["cause"] == "Orders: failed: s3://o"
 
     def test_unconfirmed_revert_succeeds(self, script: ScriptedFunctions) -> None:

@@ -68,6 +68,6 @@ def test_value_that_another_stack_took_over_is_not_called_reverted(gate: Any, *,
     assert gate.verify(plan) == {"inSync": 0}
     gate.notify(plan)
     (outcome,) = gate.list_documents("outcomes")
-    assert outcome["ending"] == "partiallyReverted"
+    assert outcome["ending"] == ("partiallyReverted" if is_late else "failed")
     assert "its live value is now declared by Policy of stack Billing" in str(outcome["verification"])
     assert is_late or "now declared by" in outcome["results"][0]["reason"]

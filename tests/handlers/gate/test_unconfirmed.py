@@ -74,7 +74,7 @@ def test_new_edit_is_not_blamed_on_a_confirmed_revert(
 
 
 @pytest.mark.parametrize("scan", ["cdkd"], indirect=True)
-@pytest.mark.parametrize(("is_deleted", "ending"), [(False, "reverted"), (True, "partiallyReverted")])
+@pytest.mark.parametrize(("is_deleted", "ending"), [(False, "reverted"), (True, "failed")])
 def test_rescan_of_the_run_settles_the_revert(gate: Any, scan: Any, is_deleted: bool, ending: str) -> None:
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"appliedNotConfirmed": 1}}

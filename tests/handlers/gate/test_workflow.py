@@ -20,6 +20,7 @@ from driftwarden.core.errors import (
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
+from tests.handlers.gate.conftest import approve_and_execute
 from tests.support.step_functions import RUN
 
 SECRET = "correct-horse/battery+staple"
@@ -302,3 +303,36 @@ def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
     gate.calls.fail("GetObject", key="findings/")
     assert gate.notify(plan)["ending"] == "reverted"
     assert len(gate.harness.alerts()) == 1
+
+
+@pytest.mark.parametrize("is_masked_in_run", [True, False], ids=["current run", "run of version 0.3.0"])
+def test_secrets_in_free_text_are_masked(
+    gate: Any, leaks: Callable[..., bool], monkeypatch: pytest.MonkeyPatch, *, is_masked_in_run: bool
+) -> None:
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
+    gate.record(Tags=[{"Key": "login", "Value": "{{resolve:secretsmanager:db:SecretString:password}}"}])
+    typed = "Vb27kQe90sLm4431"
+    reason, build_input = f"it is {SECRET}, or password={typed}", gate.run
+    if not is_masked_in_run:
+        monkeypatch.setattr(gate, "run", lambda plan: {**build_input(plan), "reason": reason})
+    plan = gate.plan(reason=reason, requestedBy=f"ann {SECRET}")
+    gate.request_approval(plan)
+    gate.decide(plan, reason=f"checked token={typed}", decidedBy=f"bob password={typed}")
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
+    assert (outcome["reason"], outcome["requestedBy"]) == ("it is ***, or password=***", "ann ***")
+    stored = [gate.harness.body(key) for key in gate.harness.stored()]
+    everything = json.dumps([plan, gate.harness.alerts(), stored, gate.harness.log()])
+    assert not leaks(everything, SECRET)
+    assert not leaks(everything, typed)
+
+
+def test_run_that_reverted_nothing_is_not_called_partial(gate: Any) -> None:
+    gate.drift()
+    gate.calls.fail("SetQueueAttributes", "AccessDenied")
+    assert approve_and_execute(gate)["ending"] == "failed"
+    outcome = gate.harness.alerts()[-1]
+    assert "the revert failed" in outcome["Subject"]
+    assert json.loads(outcome["Message"])["again"]

@@ -102,3 +102,17 @@ def test_denied_write_names_the_dependent_action() -> None:
 def test_settings_that_cannot_take_effect_are_refused(settings: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match=r"every secret|not used with role_arn"):
         DeploymentConfig(stacks=[WatchedStack(name="Shop", region="us-east-1", **settings)])
+
+
+@pytest.mark.parametrize(
+    "cause",
+    [
+        "blocked by the BlockPublicPolicy block public access setting",
+        "prevented by the BlockPublicPolicy setting in S3 Block Public Access",
+    ],
+)
+def test_block_public_access_is_not_blamed_on_a_permission(cause: str) -> None:
+    message = f"User: a is not authorized to perform: s3:PutBucketPolicy because public policies are {cause}."
+    advice = advise_on_denied_write("s3:PutBucketPolicy", message)
+    assert "its account has the BlockPublicPolicy setting" in advice
+    assert "extra_write_actions" not in advice

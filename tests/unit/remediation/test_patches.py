@@ -36,3 +36,11 @@ def test_one_operation_per_difference(desired: Any, live: Any, expected: list[Pa
 
 def test_live_only_block_is_kept() -> None:
     assert list(build_patch_operations("", {"a": {"b": 1}}, {"a": {"b": 1}, "other": {"b": 2}})) == []
+
+
+def test_binary_media_types_are_named_in_the_path() -> None:
+    operations = build_patch_operations("/binaryMediaTypes", ["image/png"], ["*/*"])
+    assert [(item["op"], item["path"]) for item in operations] == [
+        ("add", "/binaryMediaTypes/image~1png"),
+        ("remove", "/binaryMediaTypes/*~1*"),
+    ]

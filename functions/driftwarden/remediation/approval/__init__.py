@@ -17,7 +17,7 @@ Step Functions is the source of truth for a request. Each Lambda function verifi
        |-- stack is locked             --> NotifyWaiting --> ExecuteAfterUnlock, for about an hour
        |-- Lambda is near its timeout  --> Execute, for the remaining resources
        v
-    Verify (planner rescans) --> NotifyOutcome --> Reverted | PartiallyReverted
+    Verify (planner rescans) --> NotifyOutcome --> Reverted | PartiallyReverted | NotReverted
 
 With `four_eyes`, Identify precedes Execute and checks in CloudTrail that requester and approver are different
 people.

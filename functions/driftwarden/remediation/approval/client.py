@@ -28,6 +28,7 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.keys import build_run_name
 from driftwarden.remediation.approval.review import get_scope
+from driftwarden.secrets.patterns import mask_text_credentials
 
 _OUTPUTS: Final = {
     "reports": "ReportsBucket",
@@ -236,6 +237,8 @@ class ApprovalClient:
         client = self.clients.retrying_client("stepfunctions")
         # An explicit name makes StartExecution idempotent across retries.
         name = str(uuid.uuid4())
+        # Step Functions keeps the input as it is sent.
+        execution_input = {**execution_input, "reason": mask_text_credentials(execution_input["reason"])}
         try:
             started = client.start_execution(
                 stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)

@@ -131,6 +131,8 @@ class ResourceResult(_RunDocument):
     status: RevertStatus
     reason: str
     remaining: list[PlannedChange]
+    is_partial: bool = False
+    """Whether some of the resource's items were reverted and others were not."""
     follow_ups: list[str] = Field(default=[])
     """The steps, each ending in its command, without which the revert does not take effect."""
     at: str

@@ -9,6 +9,7 @@ from datetime import datetime
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import GateError, PlanMismatch
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import Decision, PlanDocument, ResourceResult
 from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
@@ -250,7 +251,9 @@ class _ResultRecorder:
         """Store the result that the reverter reported."""
         document = self.build_result(task, result.status, result.reason)
         remaining = [PlannedChange.from_finding(finding) for finding in result.remaining]
-        details = {"remaining": remaining, "follow_ups": [*result.follow_ups]}
+        paths = [finding.path for finding in result.remaining]
+        is_partial = bool(paths) and not all(overlaps(item.path_segments, paths) for item in task.items)
+        details = {"remaining": remaining, "is_partial": is_partial, "follow_ups": [*result.follow_ups]}
         self.executor.audit_store.put_final_result(document.model_copy(update=details))
 
     def build_result(self, task: RevertTask, status: RevertStatus, reason: str) -> ResourceResult:

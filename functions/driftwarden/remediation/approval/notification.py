@@ -259,9 +259,9 @@ def _build_request_header(
 
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
     """Return the link and input that request the rest of the scope, or None if a retry does not apply."""
-    has_changed = any(result.status is RevertStatus.CHANGED for result in outcome.results)
+    has_failed = any(not result.status.is_applied for result in outcome.results)
     if not links.revert or not (
-        has_changed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+        has_failed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
     ):
         return None
     scope = outcome.scope or {}

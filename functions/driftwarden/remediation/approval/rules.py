@@ -268,7 +268,8 @@ def determine_run_status(
 ) -> RunStatus:
     """Return REVERTED if all approved resources were reverted and verified.
 
-    The status is UNCONFIRMED if the only exceptions await confirmation, and PARTIALLY_REVERTED otherwise.
+    The status is UNCONFIRMED if the only exceptions await confirmation, FAILED if nothing was applied, and
+    PARTIALLY_REVERTED otherwise.
 
     Args:
         decision: The approval, which lists the logical ids to revert.
@@ -280,6 +281,10 @@ def determine_run_status(
     others = set(decision.logical_ids) - (reverted & _list_in_sync(verification))
     if not others:
         return RunStatus.REVERTED
+    if not any(
+        r.status.is_applied or r.is_partial or r.status is RevertStatus.NOT_CONVERGED for r in results
+    ):
+        return RunStatus.FAILED
     return RunStatus.UNCONFIRMED if others <= unconfirmed else RunStatus.PARTIALLY_REVERTED
 
 

@@ -89,6 +89,12 @@ def test_decision_includes_caller(make_client: Callable[[FakeService], ApprovalC
     assert service.started == [(MACHINES["decide"], sent)]
 
 
+def test_credential_in_a_reason_is_not_sent(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    service = FakeService(status="SUCCEEDED", output=json.dumps({"plan": {}}))
+    make_client(service).request({"stack": "Shop"}, "restore password=Vb27kQe90sLm4431")
+    assert service.started[0][1]["reason"] == "restore password=***"
+
+
 def test_lambda_error_message_is_reported(make_client: Callable[[FakeService], ApprovalClient]) -> None:
     cause = json.dumps({"errorType": "AlreadyDecided", "errorMessage": "That decision stands."})
     service = FakeService(status="FAILED", error="AlreadyDecided", cause=cause)

@@ -139,6 +139,8 @@ API = ParentType(
     expansions=(DEFINITION,),
     derived_from={"Description": DEFINITION.sources},
     properties={
+        "BinaryMediaTypes": Prop(write=_API, request_path="/binaryMediaTypes", unset=[]),
+        "MinimumCompressionSize": Prop(write=_API, request_path="/minimumCompressionSize", unset=""),
         "Policy": Prop(
             never_defaulted=True,
             write=_API,
@@ -152,8 +154,8 @@ API = ParentType(
     update_handler=UpdateHandler(
         not_resent=("Body", "BodyS3Location", "CloneFrom"),
         reset_values={"ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint": False},
-        # The handler keeps a policy that is omitted (aws-cdk issue 21840).
-        service_properties=("Policy",),
+        # The handler keeps these if they are omitted (aws-cdk issues 24099 and 21840, serverless issue 9255).
+        service_properties=("BinaryMediaTypes", "MinimumCompressionSize", "Policy"),
         evidence=f"PutRestApi reference: an import overwrites the API; {LIVE_REVERT}",
     ),
     follow_up=require_deployment("ApiKeys", "Description", "Name", "Stages", "Tags"),
