@@ -71,7 +71,6 @@ _CODED_RULES: Final = {
     "A-USERPOL": ("`IAM::User`", "A policy or grant is added to the user"),
     "A-WIDE": (_IDENTITY, "Another action, resource or managed policy is allowed"),
     "ADD-CHILD": (_ANY, "A [child](comparison.md#additions) is added. Its kind sets the severity and reason"),
-    "ADD-DELETED": (_ANY, "An accepted child is deleted"),
     "ADD-PUBLIC": (_ANY, "An added child is public"),
     "C-TAGABAC": (_ANY, "A tag changes that a policy or backup selection of the stack depends on"),
     "C-TEXT": (_GROUP, "Only the description of a rule changes"),

@@ -9,10 +9,20 @@ from unittest.mock import patch
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
+from driftwarden.compare.elements import replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import LiveResource, Properties, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import (
+    Acceptance,
+    LiveResource,
+    Properties,
+    ResourceState,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
@@ -43,10 +53,11 @@ class WatchedResource:
         self.record, self.is_stable = record, True
         self.snapshot: ResourceSnapshot | None = None
         self.differences: list[Difference] = []
+        self.suppressed: list[Difference] = []
         self.decisions: dict[str, str] = {}
         self._is_cdkd, self._siblings, self._account = source == "cdkd", siblings, account
         self._ref = ref or StackRef("Shop", "us-east-1")
-        self._deployments = 0
+        self._deployments = self._acceptances = 0
         self.deploy(record.properties, live)
 
     def deploy(self, declared: Properties, live: Properties) -> None:
@@ -59,6 +70,24 @@ class WatchedResource:
             observed=live if self._is_cdkd else None,
             deployed_at=None if self._is_cdkd else _START + timedelta(days=self._deployments),
         )
+
+    def accept(self) -> None:
+        """Accept the first difference. As with `--accept`, a value that cdkd captures goes into its state."""
+        item, record = self.differences[0], self.record
+        self._deployments += self._is_cdkd
+        self._acceptances += 1
+        acceptance = Acceptance(
+            path=item.path,
+            value=item.live,
+            previous=item.expected,
+            target="state" if item.revertible else "snapshot",
+            accepted_by="ann",
+            accepted_at=format_timestamp(_START + timedelta(minutes=self._acceptances)),
+        )
+        if item.revertible and item.path[0] in (record.observed or ()):
+            observed = replace_element(record.resource_type, record.observed, item.path, item.live)
+            record = replace(record, observed=observed)
+        self.record = replace(record, acceptances=(acceptance,))
 
     def explain(self, live: Properties | None = None) -> dict[str, str]:
         """Scan, and return what `--why` says about each path."""
@@ -94,5 +123,6 @@ class WatchedResource:
         assert snapshot is not None
         self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
         self.differences = [item for item in result.differences if not item.suppression]
+        self.suppressed = [item for item in result.differences if item.suppression]
         self.decisions = {row.path: row.verdict for row in explain_result(result)} if why else {}
         return sorted(format_path(item.path) for item in self.differences)

@@ -73,7 +73,6 @@ class Acceptance:
         previous: The redacted value that was expected before, from which the acceptance is rated.
         target: What the value is compared as: a property in the state, a snapshot value or an added child.
         expires: The last day on which it applies (ISO 8601, UTC), or "".
-        is_redeployed: Whether the resource may have been deployed since.
     """
 
     path: Path
@@ -84,7 +83,6 @@ class Acceptance:
     target: AcceptanceTarget = "state"
     reason: str = ""
     expires: str = ""
-    is_redeployed: bool = field(default=False, repr=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -62,7 +62,6 @@ _UNRECORDED_REASON: Final = (
     "the earlier value is not recorded; restore it by hand, deploy a change to this property "
     "(new code, for a function), or accept it"
 )
-_DELETED_ADDITION_REASON: Final = "an accepted addition was deleted; create it again or accept the deletion"
 _ACCEPTANCES_WARNING: Final = (
     "the accepted values could not be loaded, so this may revert a change that was accepted"
 )
@@ -198,8 +197,6 @@ def _find_blocker(
             f" ({describe_earlier_value(result, difference)})" if difference.source is Source.SNAPSHOT else ""
         )
         return RefusalKind.UPDATE_NOT_SUPPORTED, _UNRECORDED_REASON + advice
-    if difference.kind is Kind.ADDITION:
-        return RefusalKind.LEFT_ALONE, _DELETED_ADDITION_REASON
     is_lossy = (
         difference.expected is ABSENT or not difference.path
     )  # An acceptance may have narrowed a grant.

@@ -25,9 +25,9 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
     Its `source` is NONE for an initial value that no snapshot confirms. A change that only the snapshot shows
     becomes revertible if the value may be written.
     """
-    # The template's value is already expected if the snapshot shows that a deploy ended an acceptance.
+    # The template's value is already expected if the snapshot shows that an acceptance ended.
     for own in (item.source is not Source.TEMPLATE and result.without_snapshot) or ():
-        if own.path == item.path and own.source in (Source.TEMPLATE, Source.ACCEPTANCE):
+        if own.path == item.path and own.source is Source.TEMPLATE:
             item = replace(item, expected=own.expected)
     if item.kind is not Kind.UNDECLARED or item.source is Source.ACCEPTANCE or result.live is None:
         return item

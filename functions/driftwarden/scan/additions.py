@@ -44,7 +44,6 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
     Severity,
-    SeverityLevel,
 )
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.children import Child, ChildCollection
@@ -58,9 +57,6 @@ log = logging.getLogger(__name__)
 
 _MAX_DESCRIBED: Final = 300
 """The most children per collection whose details are read, at one or more requests each."""
-_DELETED: Final = Severity(
-    level=SeverityLevel.MEDIUM, reason="An accepted addition was deleted", rule="ADD-DELETED"
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,7 +65,7 @@ class Addition:
 
     Attributes:
         difference: Its definition. The path is redacted, because acceptances are stored under it.
-        child: The child for a removal request. None if it is gone, was not fully read or has an owner.
+        child: The child for a removal request. None if it was not fully read or has an owner.
         listed: Its definition as the service listed it, without the details.
     """
 
@@ -93,6 +89,7 @@ class AdditionScan:
         additions: What was found by path, in the order of the parent's collections.
         declared: The listed definitions of the other children, by the name of their collection.
         foreign: The children that other stacks declare, as suppressed differences.
+        ended: The acceptances of children that no longer exist.
         failures: Why a collection could not be compared, by its name.
     """
 
@@ -102,6 +99,7 @@ class AdditionScan:
         self.read = read
         self.additions: dict[Path, Addition] = {}
         self.declared: dict[str, list[Any]] = {}
+        self.ended: list[Acceptance] = []
         self.failures: dict[str, str] = {}
         self.foreign: list[Difference] = []
         self._owners: dict[tuple[str, str], tuple[ForeignResource, Answer]] = {}
@@ -206,15 +204,7 @@ class AdditionScan:
             summary = _get_definition(collection, child) if collection.describe else difference.live
             yield Addition(collection=collection, difference=difference, child=described, listed=summary)
         existing = dict(self._assign_paths(collection, listed)) if accepted else {}
-        for path in sorted(accepted.keys() - existing.keys()):
-            deleted = Difference(
-                path=path,
-                expected=accepted[path].value,
-                kind=Kind.ADDITION,
-                source=Source.ACCEPTANCE,
-                severity=_DELETED,
-            )
-            yield Addition(collection=collection, difference=deleted)
+        self.ended += (item for path, item in accepted.items() if path not in existing)
 
     def _compare_accepted(
         self, difference: Difference, acceptance: Acceptance, *, is_complete: bool

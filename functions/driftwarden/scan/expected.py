@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.elements import (
@@ -86,6 +87,7 @@ class ExpectedStateBuilder:
     context: ComparisonContext
     resolve: Callable[[ResourceState], ResolvedBaseline]
     strict: bool
+    follows_cdkd: bool = False
 
     def build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
         """Compute the expected values: accepted values override the template, which overrides the capture.
@@ -95,25 +97,35 @@ class ExpectedStateBuilder:
             baseline: `record.baseline` with dynamic references resolved.
         """
         expected = self._build(record, baseline)
-        if ended := self._list_overwritten(record, expected):
-            kept = tuple(acceptance for acceptance in record.acceptances if acceptance not in ended)
-            return self._build(replace(record, acceptances=kept), baseline)
+        if ended := self._list_ended(record, expected):
+            record = remove_acceptances(record, ended)
+            return self._build(record, self.resolve(record))
         return expected
 
-    def _list_overwritten(self, record: ResourceState, expected: ExpectedState) -> list[Acceptance]:
-        """Return the acceptances whose value a deploy replaced with the template's.
-
-        After a rollback the template is the one under which they were accepted, so it cannot show that.
-        """
-        redeployed = [acceptance for acceptance in expected.acceptances if acceptance.is_redeployed]
-        changed = [item.path for item in self._compare(expected)] if redeployed else []
-        if not (gone := [acceptance for acceptance in redeployed if overlaps(acceptance.path, changed)]):
+    def _list_ended(self, record: ResourceState, expected: ExpectedState) -> list[Acceptance]:
+        """Return the acceptances whose path has the template's value again, or else the earlier value."""
+        changed = [item.path for item in self._compare(expected)] if expected.acceptances else []
+        gone = [
+            item
+            for item in expected.acceptances
+            if item.value == item.previous
+            or (overlaps(item.path, changed) and not (self.follows_cdkd and _is_in_state(record, item)))
+        ]
+        if not gone:
             return []
-        template = replace(record, observed=None, acceptances=())
-        declared = self._build(template, self.resolve(template))
-        unmatched = [item.path for item in self._compare(declared)]
+        # A template allows any value that it does not declare, so the earlier one must be back.
+        earlier = tuple(
+            replace(item, value=item.previous)
+            for item in gone
+            if get_element(record.resource_type, record.properties, item.path) is ABSENT is not item.previous
+        )
+        trial = remove_acceptances(record, gone)
+        trial = replace(trial, acceptances=(*trial.acceptances, *earlier))
+        context = replace(self.context, ignore_undeclared=False)
+        found = self._build(trial, self.resolve(trial)).compare(self.live, context)
+        unmatched = [item.path for item in found if not item.is_expected]
         unmatched += (value.path for value in record.unknown_values if value.fixable)
-        return [acceptance for acceptance in gone if not overlaps(acceptance.path, unmatched)]
+        return [item for item in gone if not overlaps(item.path, unmatched)]
 
     def _build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
         captured = ExpectedState(record=record, baseline=baseline)
@@ -178,8 +190,7 @@ class ExpectedStateBuilder:
             )
             if is_uncaptured and has_elements(get_property(record.resource_type, parent)):
                 record = _substitute(record, [parent])  # The other elements stay expected.
-            values = replace_element(record.resource_type, record.baseline, acceptance.path, acceptance.value)
-            record = replace(record, **{"properties" if record.observed is None else "observed": values})
+            record = _replace_baseline(record, acceptance.path, acceptance.value)
         return replace(expected if record == expected.record else self._expect(record), acceptances=applied)
 
     def _locate(self, record: ResourceState, paths: list[Path]) -> list[Path]:
@@ -192,6 +203,27 @@ class ExpectedStateBuilder:
 
     def _compare(self, expected: ExpectedState) -> list[Difference]:
         return find_differences(expected.record, expected.baseline.values, self.live, self.context)
+
+
+def remove_acceptances(record: ResourceState, ended: Sequence[Acceptance]) -> ResourceState:
+    """Return the resource's state as if the `ended` values had never been accepted."""
+    for item in ended:
+        if item.target == "state" and _is_in_state(record, item):
+            record = _replace_baseline(record, item.path, item.previous)
+    return replace(record, acceptances=tuple(item for item in record.acceptances if item not in ended))
+
+
+def _is_in_state(record: ResourceState, acceptance: Acceptance) -> bool:
+    """Return whether `--accept` wrote the value to cdkd's state, and no deploy has replaced it."""
+    path = acceptance.path
+    has_parent = path[1:] and get_value(record.observed, path[:-1]) is not ABSENT
+    stored = get_element(record.resource_type, record.baseline, path)
+    return stored == acceptance.value and bool(stored is not ABSENT or has_parent)
+
+
+def _replace_baseline(record: ResourceState, path: Path, value: Any) -> ResourceState:
+    values = replace_element(record.resource_type, record.baseline, path, value)
+    return replace(record, **{"properties" if record.observed is None else "observed": values})
 
 
 def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:

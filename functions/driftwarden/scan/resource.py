@@ -40,7 +40,7 @@ from driftwarden.resources.schema import Shape
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expansion import expand_record
-from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference
+from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference, remove_acceptances
 from driftwarden.scan.foreign_policies import check_foreign_policies
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
@@ -149,8 +149,7 @@ class ResourceScanResult:
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    See `ScanSettings` for `policy`, `removes_additions`, `records_decisions` and `list_members`.
-    `definitions` caches the objects read from S3.
+    See `ScanSettings` for the options. `definitions` caches the objects read from S3.
     """
 
     state: StackState
@@ -158,6 +157,7 @@ class ResourceScanner:
     resolver: ReferenceResolver
     context: ComparisonContext
     policy: DriftPolicy
+    follows_cdkd: bool = False
     removes_additions: bool = False
     records_decisions: bool = False
     list_members: Callable[[str], Collection[str]] = lambda _: ()
@@ -233,7 +233,7 @@ class ResourceScanner:
         if record.resource_type == NESTED_STACK_TYPE:
             return build_uncompared_result(record, Outcome.SKIPPED, "a nested stack has its own report")
         read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
-        if prefetched is None:
+        if prefetched is None or record.acceptances:  # An outdated batch response would end an acceptance.
             return self._read_and_compare(record, resolved, read_context)
         read_context.prefetch_cache = PrefetchCache(prefetched)
         result = self._read_and_compare(record, resolved, read_context)
@@ -276,6 +276,7 @@ class ResourceScanner:
         differences += children.foreign
         return replace(
             result,
+            record=remove_acceptances(result.record, children.ended),
             resource=children.add_gaps(result.resource),
             differences=tuple(differences),
             children=children,
@@ -315,6 +316,7 @@ class ResourceScanner:
             context=self.context,
             resolve=resolve,
             strict=self.policy.strict,
+            follows_cdkd=self.follows_cdkd,
         ).build(record, resolved)
         decisions: list[Decision] | None = [] if self.records_decisions else None
         resolved, differences = expected.baseline, expected.compare(live, self.context, decisions)

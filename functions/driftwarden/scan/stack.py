@@ -43,6 +43,8 @@ class ScanSettings:
     Attributes:
         undeclared: How to treat values added outside the template.
         strict: Whether template mismatches count as drift.
+        follows_cdkd: Whether a value accepted into cdkd's state stays expected, as for `cdkd drift`,
+            after the template's value has returned.
         removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
         includes_unsettled: Whether a difference in an unsettled property is a finding instead of a gap.
         records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
@@ -53,6 +55,7 @@ class ScanSettings:
 
     undeclared: UndeclaredMode = "report"
     strict: bool = False
+    follows_cdkd: bool = False
     removes_additions: bool = False
     includes_unsettled: bool = False
     records_decisions: bool = False
@@ -263,6 +266,7 @@ def create_resource_scanner(
             ignore_undeclared=settings.undeclared == "ignore",
         ),
         policy=settings.policy,
+        follows_cdkd=settings.follows_cdkd,
         removes_additions=settings.removes_additions,
         records_decisions=settings.records_decisions,
         list_members=settings.list_members,

@@ -18,15 +18,7 @@ from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import (
-    ABSENT,
-    Acceptance,
-    AcceptanceTarget,
-    Path,
-    ResourceState,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import ABSENT, Acceptance, AcceptanceTarget, Path, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.state.bucket import StateBucket
@@ -40,8 +32,7 @@ _ADVICE: Final = {
 class AcceptanceEntry(ExtensibleModel):
     """A stored `Acceptance`. It applies while `declaration_digest` matches the state.
 
-    For an element, `collection_digest` is the digest of its whole declared list. `revision` identifies the
-    deployment during which the value was accepted.
+    For an element, `collection_digest` is the digest of its whole declared list.
     """
 
     path: tuple[str | int, ...] = Field(min_length=1)
@@ -52,12 +43,11 @@ class AcceptanceEntry(ExtensibleModel):
     accepted_at: Timestamp
     declaration_digest: str
     collection_digest: str = ""
-    revision: str = ""
     reason: str = ""
     expires: str = Field(default="", pattern=r"^(\d{4}-\d\d-\d\d)?$")
 
     @classmethod
-    def from_acceptance(cls, acceptance: Acceptance, record: ResourceState, revision: str = "") -> Self:
+    def from_acceptance(cls, acceptance: Acceptance, record: ResourceState) -> Self:
         """Create an entry that stays valid until the resource or its declared value changes."""
         values = {"value": acceptance.value, "previous": acceptance.previous}
         declaration, collection = _compute_digests(record, acceptance.path)
@@ -71,7 +61,6 @@ class AcceptanceEntry(ExtensibleModel):
             expires=acceptance.expires,
             declaration_digest=declaration,
             collection_digest=collection,
-            revision=revision,
         )
 
     def to_acceptance(self) -> Acceptance:
@@ -86,15 +75,6 @@ class AcceptanceEntry(ExtensibleModel):
             reason=self.reason,
             expires=self.expires,
         )
-
-    def attach(self, record: ResourceState, origin: StateOrigin) -> Acceptance:
-        """Convert to the pipeline's model for the current state of a resource."""
-        acceptance = self.to_acceptance()
-        is_later = (origin.last_modified or "") > self.accepted_at
-        is_redeployed = self.revision != _get_revision(record, origin) if self.revision else is_later
-        captured = get_element(record.resource_type, record.observed, self.path)
-        is_kept = record.observed is not None and captured == acceptance.value is not ABSENT
-        return replace(acceptance, is_redeployed=is_redeployed and not is_kept)
 
     def applies_to(self, record: ResourceState) -> bool:
         """Return False if it expired, or a deploy replaced the resource, or redeclared or overwrote it."""
@@ -150,10 +130,7 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
         problem = f"{format_s3_uri(bucket.name, key)} {error}.{_ADVICE.get(error.condition, '')}"
     else:
         records = {
-            name: replace(
-                record,
-                acceptances=tuple(e.attach(record, state.origin) for e in document.list_current(record)),
-            )
+            name: replace(record, acceptances=tuple(e.to_acceptance() for e in document.list_current(record)))
             for name, record in state.records.items()
         }
         return replace(state, records=records, acceptances_uri=format_s3_uri(bucket.name, key))
@@ -184,9 +161,7 @@ def save_acceptances(
                 bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)
     previous, resources = previous.restrict_to(state), {}
     for name, record in state.records.items():
-        if entries := _merge_entries(
-            previous.list_current(record), added.get(name, ()), record, state.origin
-        ):
+        if entries := _merge_entries(previous.list_current(record), added.get(name, ()), record):
             resources[name] = entries
     body = previous.model_copy(update={"resources": resources}).to_json_bytes()
     bucket.put(key, body, etag=stored.etag if stored else None)
@@ -201,22 +176,13 @@ def _parse_document(body: bytes, state: StackState) -> AcceptanceDocument:
 
 
 def _merge_entries(
-    current: Sequence[AcceptanceEntry],
-    added: Sequence[Acceptance],
-    record: ResourceState,
-    origin: StateOrigin,
+    current: Sequence[AcceptanceEntry], added: Sequence[Acceptance], record: ResourceState
 ) -> list[AcceptanceEntry]:
     """Replace the entries at or below each added path. A value stays rated against the deployed one."""
     originals = {entry.path: entry.to_acceptance().previous for entry in current}
     new = {item.path: replace(item, previous=originals.get(item.path, item.previous)) for item in added}
     kept = [e for e in current if not any(e.path[: depth + 1] in new for depth in range(len(e.path)))]
-    revision = _get_revision(record, origin)
-    return [*kept, *(AcceptanceEntry.from_acceptance(item, record, revision) for item in new.values())]
-
-
-def _get_revision(record: ResourceState, origin: StateOrigin) -> str:
-    """Return when the resource was deployed. cdkd does not record that, so any new state counts."""
-    return record.deployed_at.isoformat() if record.deployed_at else origin.etag
+    return [*kept, *(AcceptanceEntry.from_acceptance(item, record) for item in new.values())]
 
 
 def _compute_digests(record: ResourceState, path: Path) -> tuple[str, str]:

@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 import pytest
 
 from driftwarden.core.findings import Source
-from driftwarden.core.model import UNKNOWN, Acceptance, ResourceState, UnknownValue
+from driftwarden.core.model import UNKNOWN, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources import registry
 from driftwarden.resources.schema import was_path_known
@@ -42,20 +42,6 @@ def lifecycle(*rules: Any) -> dict[str, Any]:
 
 def targets(*items: Any) -> dict[str, Any]:
     return {"Targets": list(items)}
-
-
-def accept(resource: WatchedResource, **fields: Any) -> None:
-    """Accept the first difference of a CloudFormation resource."""
-    item = resource.differences[0]
-    acceptance = Acceptance(
-        path=item.path,
-        value=item.live,
-        previous=item.expected,
-        target="state" if item.revertible else "snapshot",
-        accepted_by="ann",
-        accepted_at="2026-01-01T00:00:00Z",
-    )
-    resource.record = replace(resource.record, acceptances=(replace(acceptance, **fields),))
 
 
 class TestListElements:
@@ -367,7 +353,7 @@ class TestAcceptances:
         return rule
 
     def test_accepted_field_is_expected_across_deployments(self, rule: WatchedResource) -> None:
-        accept(rule, is_redeployed=True)
+        rule.accept()
         assert rule.scan() == []
         rule.deploy(targets(JOBS, MAIL) | TAGS, {**rule.live, **TAGS})
         assert rule.scan() == []
@@ -377,7 +363,7 @@ class TestAcceptances:
     def test_accepted_field_does_not_return_after_a_rollback(
         self, rule: WatchedResource, is_scanned: bool
     ) -> None:
-        accept(rule, is_redeployed=True)
+        rule.accept()
         accepted = rule.live
         if is_scanned:
             rule.scan()

@@ -5,29 +5,33 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from driftwarden.compare.elements import get_element, replace_element
 from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import ABSENT, Acceptance, Outcome, Path, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, is_within, map_leaves, overlaps, replace_value
+from driftwarden.core.model import ABSENT, Outcome, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.reports.history.model import EVENT_HISTORY_LAG
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code
-from driftwarden.scan.expected import build_accepted_difference
+from driftwarden.scan.expected import build_accepted_difference, remove_acceptances
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.acceptances import (
+    apply_acceptances,
+    record_ended,
+    remove_ended,
+    replace_captured,
+)
 from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
 from driftwarden.scan.snapshots.deployments import (
     DeploymentChange,
     describe_deployment,
-    identify_acceptance,
     identify_resource,
     merge_values,
     select_paths,
@@ -87,7 +91,7 @@ class SnapshotDiffer:
     ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
         """Record the code check and the correct values, and mark the differences that had such a value."""
         if snapshot and result.code_check:
-            snapshot = _record_code(snapshot, result.code_check)
+            snapshot = _record_code(snapshot, result.code_check, result)
         if not (self.is_scanner and snapshot and result.resolved_baseline):
             return result, snapshot
         if self.scanner.state.is_stable:
@@ -107,12 +111,15 @@ class SnapshotDiffer:
         if result.resolved_baseline is None:
             return self._diff_unread(result, stored)
         state, context = self.scanner.state, self.scanner.context
-        record = state.records[result.record.logical_id]
+        record = remove_ended(state.records[result.record.logical_id], stored.deployment if stored else None)
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
-        deployment = _apply_acceptances(deployment, result, encoder)
-        scanned = replace(record, acceptances=result.record.acceptances)
-        trusted = _restore_absorbed(deployment, scanned, result, encoder)
+        track = partial(UnresolvedValueTracker, snapshot.unresolved, encoder, self.now, self.scanner)
+        deployment = apply_acceptances(deployment, result, track(), encoder, context)
+        loaded = state.records[record.logical_id]
+        ended = [item for item in loaded.acceptances if item not in result.record.acceptances]
+        scanned = remove_acceptances(loaded, ended)
+        trusted = _restore_absorbed(deployment, remove_ended(loaded, deployment), result, encoder)
         snapshot, trusted = _follow_stack_tags(snapshot, trusted, result.live or {})
         dated = replace(trusted, schema_date=deployment.schema_date)
         compare = partial(
@@ -127,7 +134,7 @@ class SnapshotDiffer:
             if result.live is None:
                 return result, stored
             capture = compare(result)
-        tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner)
+        tracker = track()
         result = replace(result, differences=(*result.differences, *tracker.compare(result)))
         result = replace(result, resource=replace(result.resource, hashed_paths=tuple(tracker.hashed_paths)))
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
@@ -144,7 +151,7 @@ class SnapshotDiffer:
         )
         observed = capture.update_capture()
         for item in confirmed:
-            observed = _replace_captured(observed, item.path, item.live, encoder)
+            observed = replace_captured(observed, item.path, item.live, encoder)
         return result, snapshot.model_copy(
             update={
                 "open_findings": tuple(_iter_open_findings(result, encoder)),
@@ -255,12 +262,18 @@ class SnapshotDiffer:
         return replace(result, differences=tuple(differences), snapshot_changes=changes)
 
 
-def _record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
+def _record_code(
+    snapshot: ResourceSnapshot, check: CodeCheck, result: ResourceScanResult
+) -> ResourceSnapshot:
     """Store the check, and its expected hash for a later scan that cannot download the code."""
     deployment = snapshot.deployment
     if deployment and deployment.observed and check.expected_hash and CODE_HASH in deployment.observed:
         observed = deployment.observed | {CODE_HASH: check.expected_hash}
         deployment = deployment.model_copy(update={"observed": observed})
+    if deployment and check.expected_hash and result.code_hash == check.expected_hash:
+        deployment = record_ended(
+            deployment, (a for a in result.record.acceptances if a.path == (CODE_HASH,))
+        )
     return snapshot.model_copy(update={"code": check, "deployment": deployment})
 
 
@@ -295,43 +308,6 @@ def _upgrade(
     return deployment.model_copy(update={"observed": observed, "read_formats": formats})
 
 
-def _apply_acceptances(
-    deployment: DeploymentSnapshot, result: ResourceScanResult, encoder: ValueEncoder
-) -> DeploymentSnapshot:
-    """Expect the values that were accepted since the last scan, and record the acceptances that ended."""
-    record = encoder.record
-    for acceptance in record.acceptances:
-        key, path, value = identify_acceptance(acceptance), acceptance.path, acceptance.value
-        if acceptance.target == "addition" or key in deployment.ended_acceptances:
-            continue
-        update: dict[str, Any] = {"acceptances": {**deployment.acceptances, key: str(path[0])}}
-        is_captured = acceptance.target == "snapshot" and path[0] not in (record.observed or ())
-        if acceptance not in result.record.acceptances or (is_captured and _is_undone(acceptance, result)):
-            update["ended_acceptances"], value = (*deployment.ended_acceptances, key), acceptance.previous
-        elif key in deployment.acceptances:
-            continue
-        if is_captured or overlaps(path, deployment.absorbed_paths):
-            update["observed"] = _replace_captured(deployment.observed, path, value, encoder)
-            update["absorbed_paths"] = tuple(p for p in deployment.absorbed_paths if not is_within(p, [path]))
-        deployment = deployment.model_copy(update=update)
-    return deployment
-
-
-def _replace_captured(observed: Properties | None, path: Path, value: Any, encoder: ValueEncoder) -> Any:
-    if isinstance(declared := get_value(encoder.record.properties, path[:-1]), list):
-        # A capture omits a list that equals the template.
-        observed = merge_values(encoder.encode(replace_value({}, path[:-1], declared)), observed or {})
-    return replace_element(encoder.record.resource_type, observed, path, value)
-
-
-def _is_undone(acceptance: Acceptance, result: ResourceScanResult) -> bool:
-    """Return whether a deploy brought back the value that was expected before the acceptance."""
-    if not acceptance.is_redeployed:
-        return False
-    live = read_capture(result, result.record) | dict(result.live or {})
-    return bool(get_element(result.record.resource_type, live, acceptance.path) == acceptance.previous)
-
-
 def _restore_absorbed(
     deployment: DeploymentSnapshot, record: ResourceState, result: ResourceScanResult, encoder: ValueEncoder
 ) -> ResourceState:
@@ -349,10 +325,7 @@ def _restore_absorbed(
             observed = replace_value(observed, path, declared)
         elif not any(iter_tokens([*path, value])):
             observed = replace_value(observed, path, value)
-    current = (a for a in record.acceptances if identify_acceptance(a) not in deployment.ended_acceptances)
-    return replace(
-        record, observed=observed, acceptances=tuple(current), template_paths=tuple(template_paths)
-    )
+    return replace(record, observed=observed, template_paths=tuple(template_paths))
 
 
 def _iter_open_findings(result: ResourceScanResult, encoder: ValueEncoder) -> Iterator[OpenFinding]:

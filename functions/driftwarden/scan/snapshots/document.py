@@ -33,7 +33,7 @@ class DeploymentSnapshot(ExtensibleModel):
         captured_names: The declared properties that the capture contained.
         absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
         acceptances: Ids of the acceptances that were applied, with the name of their property.
-        ended_acceptances: Ids of those that a deploy ended. A rollback does not revive them.
+        ended_acceptances: Ids of those that ended. Neither a rollback nor the same edit revives them.
     """
 
     state_etag: str

@@ -34,6 +34,7 @@ class UnresolvedValueTracker:
     Attributes:
         entries: The hashes to store after `compare`, by the digest of their path.
         hashed_paths: The paths that were compared with a hash, or have one for when they return.
+        restored_paths: Those that have their expected value, and not an accepted one.
     """
 
     def __init__(
@@ -45,6 +46,7 @@ class UnresolvedValueTracker:
     ) -> None:
         self.entries: dict[str, UnresolvedSnapshot] = {}
         self.hashed_paths: list[Path] = []
+        self.restored_paths: list[Path] = []
         self._stored = stored
         self._encoder = encoder
         self._record = encoder.record
@@ -123,8 +125,10 @@ class UnresolvedValueTracker:
         )
         self.hashed_paths.append(path)
         shown = current if is_secret else live
-        is_accepted = any((item.path, item.value) == (path, shown) for item in self._record.acceptances)
-        if is_accepted or encoder.may_match(entry.expected, matched):
+        if any((item.path, item.value) == (path, shown) for item in self._record.acceptances):
+            return None
+        if encoder.may_match(entry.expected, matched):
+            self.restored_paths.append(path)
             return None
         declared = get_element(self._record.resource_type, encoder.baseline.display_values, path)
         return Difference(
