@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
+from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.plan_models import RevertStatus
@@ -65,7 +65,7 @@ def test_ignore_mode_lists_nothing(sandbox: Sandbox, monkeypatch: pytest.MonkeyP
     assert (scan_parent(sandbox), requests) == ((), [])
 
 
-def test_accepted_addition_is_quiet_until_it_changes_or_is_deleted(sandbox: Sandbox) -> None:
+def test_accepted_addition_is_quiet_until_it_changes(sandbox: Sandbox) -> None:
     add(sandbox, "metric_filter")
     sandbox.settings, before = ScanSettings(), sandbox.document
     sandbox.accept()
@@ -74,7 +74,7 @@ def test_accepted_addition_is_quiet_until_it_changes_or_is_deleted(sandbox: Sand
     assert (scan_parent(sandbox), sandbox.plan().removals) == ((), ())
 
     sandbox.client("logs").delete_metric_filter(logGroupName=GROUP, filterName="errors")
-    assert [change.live for change in scan_parent(sandbox)] == [ABSENT]
+    assert scan_parent(sandbox) == ()
     put_metric_filter(sandbox.client, GROUP, "errors", "WARN")
     (change,) = scan_parent(sandbox)
     assert (change.expected["filterPattern"], change.live["filterPattern"]) == ("ERROR", "WARN")
@@ -175,7 +175,7 @@ def test_ten_thousand_children_are_rated_and_accepted_individually(
     assert scan_parent(sandbox) == ()
     items[29]["Endpoint"] = "changed"
     del items[0]
-    assert list_paths(sandbox) == ["Subscriptions.29", "Subscriptions.0"]
+    assert list_paths(sandbox) == ["Subscriptions.29"]
 
 
 def test_one_public_method_among_many_is_critical(sandbox: Sandbox) -> None:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from typing import Any
 
 from driftwarden.aws.denials import format_key_advice
 from driftwarden.compare import ComparisonContext
@@ -36,7 +35,6 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import is_within, iter_leaves, iter_strings, overlaps
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_parent_type, find_recreation
-from driftwarden.resources.schema import Shape
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expansion import expand_record
@@ -137,7 +135,7 @@ class ResourceScanResult:
         known = [prop.get_default(resource=self.live), *accepted, difference.live, "", "true", "false"]
         texts = {*iter_strings(difference.expected)} - {*iter_strings(known)}
         return not is_hashed(difference.expected) and all(
-            text.isdigit() or _has_enum_value(prop.shape, text, difference.expected) for text in texts
+            text.isdigit() or prop.shape.has_enum_value(text, difference.expected) for text in texts
         )
 
     def mask_path(self, difference: Difference) -> RedactedPath:
@@ -363,14 +361,6 @@ class ResourceScanner:
             decisions=tuple(decisions or ()),
             code_hash=read_context.get("main.CodeSha256", ""),
         )
-
-
-def _has_enum_value(shape: Shape, text: str, value: Any) -> bool:
-    if isinstance(value, Mapping):
-        return any(_has_enum_value(shape.get_field(key), text, item) for key, item in value.items())
-    if isinstance(value, list):
-        return any(_has_enum_value(shape.element, text, item) for item in value)
-    return text in shape.enum
 
 
 def _find_withheld(live: Properties, context: ReadContext) -> list[Gap]:

@@ -101,7 +101,8 @@ def test_deploying_other_entries_is_quiet_and_ends_nothing(
 def test_finding_stays_open_while_acceptances_are_unreadable(stack: WatchedStack) -> None:
     stack.live["Ssh"] = 1
     stack.accept("Ssh")
-    assert get_kinds(edit(stack, Ssh=0)) == ["drift"]
+    assert get_kinds(edit(stack, Ssh=2)) == ["drift"]
+    stack.live["Ssh"] = 0
     (key,) = (key for key in stack.objects if "/acceptances/" in key)
     stack.objects[key] = b"{"
     (alert,) = stack.scan()

@@ -115,10 +115,7 @@ class AlertMachine(RuleBasedStateMachine):
     def edit(self, name: str, choice: int, fault: str | None) -> None:
         # Code that is replaced before any scan saw the deployed version cannot be detected.
         if name != "Function" or not self.code_is_new:
-            avoided = (
-                self.expected[name],
-                self.stack.template.get(name) if name in self.redeployed else None,
-            )
+            avoided = (self.expected[name], self.stack.template.get(name))
             if others := [value for value in VALUES[name] if value not in avoided]:
                 self.set_live(name, others[choice % len(others)], fault)
 

@@ -71,6 +71,7 @@ def test_accepted_text_is_written() -> None:
     accepted = Acceptance(
         path=("GlueVersion",),
         value="4.0",
+        previous="3.0",
         target="snapshot",
         accepted_by="me",
         accepted_at="2026-01-01T00:00:00Z",
