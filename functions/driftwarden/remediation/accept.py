@@ -177,23 +177,24 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> StateOri
             # Fail before the state changes if the acceptances object may not be replaced.
             store.control.add_acceptances(state, {}, lock=lock)
         store.check_writable(state.ref, state.origin.etag)
+        acceptances = _build_acceptances(plan, state.records)
         if not plan.expires:  # A value in the state would outlast its acceptance.
             state = store.update_baselines(
                 state, partial(_apply_edits, records=state.records, plan=plan), lock, redactor
             )
         # If this write fails, the values remain findings and can be accepted again.
-        store.control.add_acceptances(state, _build_acceptances(plan), lock=lock)
+        store.control.add_acceptances(state, acceptances, lock=lock)
         return state.origin
 
 
-def _build_acceptances(plan: AcceptPlan) -> dict[str, list[Acceptance]]:
+def _build_acceptances(plan: AcceptPlan, records: Mapping[str, ResourceState]) -> dict[str, list[Acceptance]]:
     now = format_timestamp(datetime.now(UTC))
     return {
         resource.logical_id: [
             Acceptance(
                 path=edit.path,
                 value=edit.value,
-                previous=_get_previous_value(edit),
+                previous=_get_previous_value(edit, records[resource.logical_id]),
                 target=edit.target,
                 accepted_by=plan.accepted_by,
                 accepted_at=now,
@@ -206,8 +207,10 @@ def _build_acceptances(plan: AcceptPlan) -> dict[str, list[Acceptance]]:
     }
 
 
-def _get_previous_value(edit: StateEdit) -> Any:
-    """Return the redacted value that was expected at the edit's path, as far as its finding shows it."""
+def _get_previous_value(edit: StateEdit, record: ResourceState) -> Any:
+    """Return the redacted value that was expected at the edit's path before any acceptance."""
+    if earlier := next((item for item in record.acceptances if item.path == edit.path), None):
+        return earlier.previous
     inner = edit.finding.path[len(edit.path) :]
     return strip_fingerprints(replace_value(try_parse_json(edit.value), inner, edit.finding.expected))
 

@@ -178,9 +178,8 @@ def _parse_document(body: bytes, state: StackState) -> AcceptanceDocument:
 def _merge_entries(
     current: Sequence[AcceptanceEntry], added: Sequence[Acceptance], record: ResourceState
 ) -> list[AcceptanceEntry]:
-    """Replace the entries at or below each added path. A value stays rated against the deployed one."""
-    originals = {entry.path: entry.to_acceptance().previous for entry in current}
-    new = {item.path: replace(item, previous=originals.get(item.path, item.previous)) for item in added}
+    """Replace the entries at or below each added path."""
+    new = {item.path: item for item in added}
     kept = [e for e in current if not any(e.path[: depth + 1] in new for depth in range(len(e.path)))]
     return [*kept, *(AcceptanceEntry.from_acceptance(item, record) for item in new.values())]
 

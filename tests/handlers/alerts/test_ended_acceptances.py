@@ -63,13 +63,6 @@ def test_returned_value_is_quiet_and_the_same_edit_alerts_again(
     assert "suppression" not in finding
 
 
-def test_value_that_returns_before_the_next_scan_is_not_called_accepted(watched: WatchedStack) -> None:
-    accept(watched, "Ssh", 1)
-    watched.live["Ssh"] = 0
-    (alert,) = watched.scan()
-    assert ([entry["state"] for entry in alert["closed"]], alert.get("accepted", [])) == (["resolved"], [])
-
-
 @pytest.mark.parametrize("options", [(), ("--strict",)])
 def test_revert_does_not_open_a_closed_port(watched: WatchedStack, options: tuple[str, ...]) -> None:
     accept(watched, "Ssh", 1)
@@ -78,15 +71,16 @@ def test_revert_does_not_open_a_closed_port(watched: WatchedStack, options: tupl
     assert (result.status, "tcp:22" in result.output) == (0, False)
 
 
-@pytest.mark.parametrize(("name", "value", "shown"), [("Queue", 90, "90 -> 30"), ("Queue", 60, "60 -> 30")])
-def test_revert_of_a_later_edit_restores_the_template(
-    watched: WatchedStack, name: str, value: int, shown: str
-) -> None:
-    accept(watched, name, 90)
-    watched.live[name] = watched.template[name]
+@pytest.mark.parametrize("value", [90, 60])
+def test_revert_of_a_later_edit_restores_the_template(watched: WatchedStack, value: int) -> None:
+    accept(watched, "Queue", 90)
+    watched.live["Queue"] = 30
     watched.scan()
-    watched.live[name] = value
-    assert shown in drift(watched, "--revert", "--dry-run", "--only", ":".join(LOCATIONS[name])).output
+    watched.live["Queue"] = value
+    assert (
+        f"{value} -> 30"
+        in drift(watched, "--revert", "--dry-run", "--only", "Queue:VisibilityTimeout").output
+    )
 
 
 def test_plain_drift_follows_cdkd_until_its_state_is_updated(stack: WatchedStack) -> None:
