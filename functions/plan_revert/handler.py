@@ -70,6 +70,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         scope = PlanScope(removals=request.removals)
     unlimited = stack.create_plan(limit_scan(scan, scope))
     content = limit_plan(unlimited, scope)
+    if ended_at := environment.audit_store.get_ended_findings(content).latest:
+        content = content.model_copy(update={"last_ended_at": ended_at})
     plan = build_plan_document(content, now=get_current_time())
     key = environment.audit_store.put_plan(plan)
     response = {

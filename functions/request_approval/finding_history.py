@@ -3,13 +3,31 @@
 from __future__ import annotations
 
 from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnknownPlan
-from driftwarden.remediation.approval.documents import RunOutcome, VerificationStatus
+from driftwarden.remediation.approval.documents import RunOutcome, RunStatus, VerificationStatus
 from driftwarden.remediation.approval.event_log import log_outcome
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.history.lifecycle import mark_reverted
 from driftwarden.reports.history.store import load_history, update_history
 from runtime.function import logger
 from runtime.gate import GateEnvironment
+
+
+def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:
+    """Report a run as expired if it timed out or skipped every resource, and all its findings have ended."""
+    is_skipped = {result.status for result in outcome.results} == {RevertStatus.CHANGED}
+    if outcome.error or not (is_skipped or outcome.ending is RunStatus.EXPIRED):
+        return outcome
+    store = environment.audit_store
+    try:
+        ended = store.get_ended_findings(store.get_plan(outcome.ref, outcome.plan_id or "").plan)
+    except DriftwardenError:
+        logger.exception("Failed to check whether the findings have ended")
+        return outcome
+    update = {
+        "ending": RunStatus.EXPIRED,
+        "error": f"All findings of the request had ended by {ended.latest}.",
+    }
+    return outcome.model_copy(update=update) if ended.is_expired else outcome
 
 
 def record_outcome_events(outcome: RunOutcome, environment: GateEnvironment) -> None:

@@ -40,7 +40,7 @@ from request_approval.events import (
     build_approval_request,
     format_execution_error,
 )
-from request_approval.finding_history import record_outcome_events, record_reverted_findings
+from request_approval.finding_history import apply_expiry, record_outcome_events, record_reverted_findings
 from runtime.function import emit_deployment_metric, logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
@@ -120,6 +120,8 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
         run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds
     )
     plan = environment.load_plan(run)
+    if environment.audit_store.get_ended_findings(plan.plan).is_expired:
+        return {"reminded": False}
     links, editors = environment.build_approval_links(plan), environment.audit_store.get_editors(plan.plan)
     _publish_request(
         environment, build_approval_notification(approval, plan, links, editors, is_reminder=True), plan.plan
@@ -187,7 +189,7 @@ def _record_outcome(
         scope=get_scope(info.input),
         digest=decision.get("digest") if isinstance(decision, dict) else None,
     )
-    outcome = outcome_event.build_outcome(environment.audit_store)
+    outcome = apply_expiry(outcome_event.build_outcome(environment.audit_store), environment)
     # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
     name = info.name if info.machine == environment.run_arn else build_request_name(info.name)
     key = environment.audit_store.put_outcome(outcome, name)

@@ -311,7 +311,7 @@ class ApprovalWorkflow(Construct):
             ),
             (self.requester, ("events/gate",)),
             (self.recorder, ("approvals", "plans", "decisions")),
-            (self.executor, ("plans", "snapshots", "decisions", "results")),
+            (self.executor, ("plans", "snapshots", "decisions", "results", "findings")),
         ):
             suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))
         execution_reason = "Executions are named after plans, or by the caller."

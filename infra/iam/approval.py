@@ -124,8 +124,10 @@ def build_recorder_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
 
 
 def build_executor_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
-    """Allow the executor to read approved plans and store results."""
-    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "snapshots"))
+    """Allow the executor to read approved plans and finding histories, and to store results."""
+    yield _allow(
+        ["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "snapshots", "findings")
+    )
     yield _allow(["s3:PutObject"], arns.get_document_arns("results"))
     # To check that a short plan id is unique. The keys contain no task token.
     yield iam.PolicyStatement(

@@ -326,6 +326,8 @@ class PlanContent(ExtensibleModel):
     """Set by the gate, which applies every change and removal."""
     masked_ids: dict[str, str] = Field(default={})
     """Set by the gate: the ids of the findings whose path has a mask, by `LOGICAL_ID:PATH`."""
+    last_ended_at: str = ""
+    """Set by the gate: when one of the findings last ended. The same edit made again gets a new plan id."""
     _order: tuple[str, ...] = PrivateAttr(default=())
 
     def get_finding_id(self, logical_id: str, path: str) -> str:

@@ -374,6 +374,12 @@ def get_tags(gate: Any, name: str) -> dict[str, str]:
     return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
 
 
+def edit_and_scan(gate: Any, seconds: int, *names: str) -> None:
+    """Set the timeout of queues, and let a scanner see it. The declared timeout is 30."""
+    gate.drift(*names, seconds=seconds)
+    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+
+
 def open_request(gate: Any, **request: Any) -> dict[str, Any]:
     plan: dict[str, Any] = gate.plan(**request)
     gate.request_approval(plan)

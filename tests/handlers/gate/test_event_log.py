@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime
 from typing import Any
 
@@ -68,4 +69,12 @@ def test_rejected_request_is_no_longer_open(gate: Any, plan: Any) -> None:
     gate.decide(plan, "reject")
     gate.notify(plan, "rejected", at=datetime.now(UTC))
     assert [item["event"] for item in list_events()] == ["opened", "requested", "rejected"]
+    assert not has_open_request()
+
+
+def test_status_does_not_show_an_earlier_request_with_the_same_edit_made_again(gate: Any, plan: Any) -> None:
+    assert has_open_request()
+    history = gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
+    history["findings"] = [{**f, "firstSeen": "2999-06-01T00:00:00Z"} for f in history["findings"]]
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
     assert not has_open_request()

@@ -174,10 +174,15 @@ class TestRuns:
         assert (ended["status"], ended["error"]) == ("FAILED", error)
         assert ended["cause"] == "Orders: failed: s3://o"
 
-    def test_unconfirmed_revert_succeeds(self, script: ScriptedFunctions) -> None:
-        script.responses["notifyOutcome"][0]["ending"] = "appliedNotConfirmed"
+    @pytest.mark.parametrize(
+        ("ending", "state"), [("appliedNotConfirmed", "AppliedNotConfirmed"), ("expired", "Expired")]
+    )
+    def test_unconfirmed_or_expired_run_succeeds(
+        self, script: ScriptedFunctions, ending: str, state: str
+    ) -> None:
+        script.responses["notifyOutcome"][0]["ending"] = ending
         ended, states = script.run()
-        assert (ended["status"], states[-1]) == ("SUCCEEDED", "AppliedNotConfirmed")
+        assert (ended["status"], states[-1]) == ("SUCCEEDED", state)
 
     def test_lock_is_reported_once_and_retried(self, script: ScriptedFunctions) -> None:
         lock_errors = [errors.LockHeld("locked by deploy")] * 4

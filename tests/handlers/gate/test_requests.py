@@ -21,7 +21,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.remediation.approval.client import ApprovalClient, GateResources
-from tests.handlers.gate.conftest import approve_and_execute, get_id, get_tags, open_request
+from tests.handlers.gate.conftest import approve_and_execute, edit_and_scan, get_id, get_tags, open_request
 from tests.handlers.gate.test_printed_inputs import get_last_email
 from tests.support.cli import invoke_cli_without_capsys as invoke
 from tests.support.commands import find_command, find_input
@@ -286,6 +286,13 @@ class TestCommands:
         ):
             assert part in shown
         assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
+
+    def test_request_whose_findings_ended_is_shown_as_expired(self, gate: Any) -> None:
+        edit_and_scan(gate, 120)
+        plan = open_request(gate)
+        edit_and_scan(gate, 30)
+        assert f"{plan['planId'][:12]}  expired  Shop" in invoke("revert", "list").out
+        assert "all of its findings have ended" in invoke("revert", "show", plan["planId"]).out
 
     def test_list_has_open_and_past_requests(self, drifted_gate: Any) -> None:
         waiting = open_request(drifted_gate, findings=[get_id("Orders")])

@@ -26,6 +26,7 @@ from driftwarden.fleet.sources import StateSource
 from driftwarden.fleet.status import EstateStatus, check_account, find_unused_rules, load_status
 from driftwarden.remediation.approval.event_log import list_open_requests
 from driftwarden.reports.formats.csv import render_table
+from driftwarden.reports.history.event import FindingEvent
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _TEXT_COLUMNS: Final = (
@@ -74,10 +75,7 @@ def print_status(session: CommandSession, output_format: str, options: Mapping[s
         is_required=False,
     )
     check_account(status, clients, state, {clients.region, *options["regions"]}, options["deployment"])
-    requests = {
-        event.finding_id: f"revert requested, plan {event.plan_id[:12]}"
-        for event in (list_open_requests(reports, now) if reports else ())
-    }
+    requests = {event.finding_id: event for event in (list_open_requests(reports, now) if reports else ())}
     report = _build_report(session, status, requests, options, now)
     rows = list(
         _iter_cells(report, suppressed=options["show_suppressed"], verbose=options["verbose"] or not reports)
@@ -122,7 +120,7 @@ def _load(
 def _build_report(
     session: CommandSession,
     status: EstateStatus,
-    requests: Mapping[str, str],
+    requests: Mapping[str, FindingEvent],
     options: Mapping[str, Any],
     now: datetime,
 ) -> FleetReport:
@@ -136,8 +134,9 @@ def _build_report(
 
     def select(row: StackRow, findings: list[FindingRow]) -> list[FindingRow]:
         return [
-            finding.model_copy(update={"request": requests[finding.id]})
-            if finding.id in requests
+            finding.model_copy(update={"request": f"revert requested, plan {request.plan_id[:12]}"})
+            # A request does not cover the same edit made again.
+            if (request := requests.get(finding.id)) and finding.first_seen <= request.occurred_at
             else finding
             for finding in findings
             if not finding.type

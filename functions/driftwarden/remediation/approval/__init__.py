@@ -14,6 +14,7 @@ Step Functions is the source of truth for a request. Each Lambda function verifi
        |-- administrator: stop         --> reported through EventBridge; no further work is done
        v approver: `decide` approve: the recorder stores the decision and sends its digest with the task token
     Execute (executor: checks the plan and the decision against the execution's input)
+       |-- all findings have ended     --> nothing is written, and the run ends as Expired (see `expiry`)
        |-- stack is locked             --> NotifyWaiting --> ExecuteAfterUnlock, for about an hour
        |-- Lambda is near its timeout  --> Execute, for the remaining resources
        v

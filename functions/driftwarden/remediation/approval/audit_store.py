@@ -24,6 +24,7 @@ from driftwarden.remediation.approval.documents import (
     RunOutcome,
     Verification,
 )
+from driftwarden.remediation.approval.expiry import EndedFindings
 from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
 from driftwarden.remediation.digest import compute_digest
 from driftwarden.remediation.plan_models import PlanContent
@@ -126,6 +127,10 @@ class AuditStore:
             else f"someone unknown, before {f.since}"
             for f in history.open_findings
         }
+
+    def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
+        """Return the findings that ended since the plan was made. Without a history, none is known."""
+        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).history)
 
     def put_decision(self, decision: Decision) -> Decision:
         """Store a run's decision unless one already exists.

@@ -7,6 +7,7 @@ import time
 import uuid
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, timedelta
 from typing import Any, Final
@@ -15,7 +16,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
-from driftwarden.core.errors import ConfigurationError, GateError
+from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch, UnknownPlan
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.versioned import ExtensibleModel
@@ -25,6 +26,7 @@ from driftwarden.remediation.approval.documents import (
     DecisionType,
     PlanDocument,
     RunOutcome,
+    RunStatus,
 )
 from driftwarden.remediation.approval.keys import build_run_name
 from driftwarden.remediation.approval.review import get_scope
@@ -198,10 +200,18 @@ class ApprovalClient:
         except (AttributeError, KeyError, TypeError, ValueError):
             return None
         store = AuditStore(self.clients, self.gate_resources.reports)
+        ref = StackRef(summary.stack, summary.region, summary.source)
         if run["status"] == "RUNNING":
             status = "decided" if store.is_decided(summary.plan_id, summary.number) else "open"
+            # A missing or altered plan must not hide the other requests. `revert show` reports it.
+            with suppress(UnknownPlan, PlanMismatch):
+                if (
+                    status == "open"
+                    and store.get_ended_findings(store.get_plan(ref, summary.plan_id).plan).is_expired
+                ):
+                    status = RunStatus.EXPIRED.value
         else:
-            outcome = store.get_outcome(StackRef(summary.stack, summary.region, summary.source), run["name"])
+            outcome = store.get_outcome(ref, run["name"])
             status = outcome.ending.value if outcome else summary.status
         return summary.model_copy(update={"status": status})
 

@@ -12,6 +12,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import Decision, PlanDocument, ResourceResult
+from driftwarden.remediation.approval.expiry import EndedFindings
 from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
 from driftwarden.remediation.approval.scope import build_selector, limit_plan, limit_scan
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
@@ -94,10 +95,15 @@ class PlanExecutor:
                 f"{current.account}. No action was taken."
             )
         record = _ResultRecorder(self, decision)
+        ended = self.audit_store.get_ended_findings(plan.plan)
         ready = []
         for task in approved:
             remaining, conflict = _revalidate_task(task, current, self.has_requested_values)
-            if conflict and task.logical_id in previous_results:
+            # After an earlier attempt, the findings may have ended because of its writes.
+            unwritten = task if ended.is_expired and not previous_results else remaining
+            if reason := unwritten and _describe_end(unwritten, ended):
+                record(task, RevertStatus.CHANGED, reason)
+            elif conflict and task.logical_id in previous_results:
                 record(
                     task,
                     RevertStatus.FAILED,
@@ -182,6 +188,15 @@ def list_stale_paths(plan: PlanContent, scan: StackScanDetails) -> dict[str, lis
         task.logical_id: [item.path for item in list_stale_items(task.items, results.get(task.logical_id))]
         for task in _build_tasks(plan)
     }
+
+
+def _describe_end(task: RevertTask, ended: EndedFindings) -> str:
+    """Return which finding of a task ended after the request, or ""."""
+    for item in task.items:
+        if time := ended.times.get((task.logical_id, item.path)):
+            name = item.path or task.logical_id
+            return f"the finding on {name} ended at {time}; if the edit was made again, request a new revert"
+    return ""
 
 
 def _check_dropped(task: RevertTask, remaining: RevertTask | None, scan: StackScanDetails) -> Answer:

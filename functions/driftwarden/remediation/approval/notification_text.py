@@ -31,7 +31,7 @@ _STATUS_MESSAGES: Final = {
     "appliedNotConfirmed": "all approved changes were applied, but some are not yet confirmed.",
     "partiallyReverted": "some approved changes could not be reverted or verified.",
     "rejected": "the revert was rejected. Nothing was changed.",
-    "expired": "the request expired without a decision. Nothing was changed.",
+    "expired": "the request expired. Nothing was changed.",
     "cancelled": "the request was cancelled. Nothing was changed.",
     "stopped": "the run was stopped. Any results so far are listed below.",
     "failed": "the revert failed.",

@@ -45,6 +45,8 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
         yield f"Requested by: {actor} (self-reported), {request.requested_at}"
         yield f"Reason: {escape_controls(request.reason)}"
         yield f"Deadline: {request.expires_at or 'unknown'}"
+        if request.status == "expired" and not record.outcome:
+            yield "Expired: all of its findings have ended. An approval changes nothing."
     yield from render_plan(
         {**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}, "omitted": {}}
     )

@@ -241,6 +241,7 @@ def _update_present(
         since=since,
         transitions=transitions,
         first_seen=previous.first_seen if previous.is_open else now,
+        ended_before=previous.last_ended_at,
         count=previous.count + 1,
         last_alerted=last_alerted,
         alerted=alerted,

@@ -124,6 +124,7 @@ class TrackedFinding:
         scan_id: The last scan that reported it. With `last_seen`, it locates that scan's report.
         is_initial: The stack's first scan found it with this value.
         since: When the finding last opened, changed or closed.
+        ended_before: When it last closed before it opened again, if it did.
         count: Number of scans that reported it.
         last_alerted: Time of the last alert, or None if there was none.
         transitions: Times of its state transitions in the last day.
@@ -160,6 +161,7 @@ class TrackedFinding:
     first_seen: Timestamp
     last_seen: Timestamp
     since: Timestamp
+    ended_before: Timestamp | Literal[""] = ""
     count: Annotated[int, Field(ge=0, lt=2**53)] = 1
     last_alerted: Timestamp | None = None
     transitions: tuple[Timestamp, ...] = ()
@@ -188,6 +190,11 @@ class TrackedFinding:
     @property
     def is_open(self) -> bool:
         return self.state in OPEN_STATES
+
+    @property
+    def last_ended_at(self) -> str:
+        """When it last closed, even if it is open again; "" if it never did."""
+        return self.ended_before if self.is_open else self.since
 
     @property
     def fingerprint(self) -> str:

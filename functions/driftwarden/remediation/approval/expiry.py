@@ -1,0 +1,37 @@
+"""A request expires when its findings end, so that a late approval cannot undo the same edit made again.
+
+Only the finding history shows an end. Scanners write it, so it can prevent a write but never cause one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.reports.history.model import FindingHistory
+
+
+@dataclass(frozen=True, slots=True)
+class EndedFindings:
+    """The findings of a plan that ended after it was made.
+
+    Attributes:
+        times: When each last ended, by logical id and path.
+        is_expired: Whether these are all of the plan's findings.
+    """
+
+    times: dict[tuple[str, str], str]
+    is_expired: bool
+
+    @classmethod
+    def from_history(cls, plan: PlanContent, history: FindingHistory) -> EndedFindings:
+        """Compare with the plan's `last_ended_at`, because a scan can be behind the time of the request."""
+        planned = {(name, item.path) for name, item in plan.list_items()}
+        ends = {(f.logical_id, f.path): history.destroyed_at or f.last_ended_at for f in history.findings}
+        times = {key: time for key, time in ends.items() if key in planned and time > plan.last_ended_at}
+        return cls(times, bool(times) and times.keys() == planned)
+
+    @property
+    def latest(self) -> str:
+        """The time of the last end, or ""."""
+        return max(self.times.values(), default="")
