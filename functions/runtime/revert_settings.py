@@ -197,8 +197,8 @@ class RevertEnvironment(FunctionEnvironment):
 
     def _find_tables(self, stack: StackId) -> list[_Table]:
         """Return the table of the stack or its nearest listed ancestor, or its first fleet per bucket."""
-        is_canonical = StackRef.from_qualified_name(stack.qualified_name, stack.region) == stack.ref
-        if not (is_canonical and _STACK_PATTERN.fullmatch(f"{stack.account}/{stack.region}/{stack.name}")):
+        key = f"{stack.account}/{stack.region}/{stack.name}"
+        if not (stack.ref.has_unique_key and _STACK_PATTERN.fullmatch(key)):
             return []
         if listed := self._find_listed(stack):
             return [listed]

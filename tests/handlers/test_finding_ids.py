@@ -12,6 +12,7 @@ import pytest
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import compute_finding_id, find_stack
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.fleet.listing import is_valid_ref
 from driftwarden.reports.formats import FORMATS
 from tests.handlers.shop_stack import REFERENCE, ShopStack, drift, edit, get_changes, queue, run, shop
 
@@ -140,6 +141,12 @@ def test_stack_is_found_among_ten_thousand_and_only_its_parent_is_listed() -> No
 
     assert find_stack([compute_finding_id(nested, "Orders", "Tags")], stacks, list_nested) == nested
     assert listed == [stacks[77]]
+
+
+def test_fleet_leaves_out_a_cdkd_stack_with_the_ids_of_a_cloudformation_stack() -> None:
+    real, forged = replace(SHOP, source=SourceKind.CLOUDFORMATION), replace(SHOP, name="cfn.Shop")
+    assert compute_finding_id(real, "A", "B") == compute_finding_id(forged, "A", "B")
+    assert (is_valid_ref(real.ref), is_valid_ref(forged.ref)) == (True, False)
 
 
 def test_stacks_with_the_same_digest_are_an_error() -> None:

@@ -37,6 +37,11 @@ class StackRef:
         return self.name if self.source == SourceKind.CDKD else f"{_CLOUDFORMATION_QUALIFIER}{self.name}"
 
     @property
+    def has_unique_key(self) -> bool:
+        """False for a cdkd stack named `cfn.Shop`, which would share a CloudFormation stack's keys and ids."""
+        return self.from_qualified_name(self.qualified_name, self.region) == self
+
+    @property
     def lineage(self) -> tuple[str, ...]:
         """The stack's name, then its ancestors' names. A nested stack is named `{parent}~{logicalId}`."""
         return tuple(self.name.rsplit("~", depth)[0] for depth in range(self.name.count("~") + 1))

@@ -76,7 +76,8 @@ def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
 def is_valid_ref(ref: StackRef) -> bool:
     """Return whether a stack fits a scan request and the keys of its reports. Its region may be missing."""
     is_region = not ref.region or re.fullmatch(REGION_PATTERN, ref.region)
-    return bool(is_region) and len(encode_segment(ref.region + ref.name)) <= _MAX_KEY_BYTES
+    is_short = len(encode_segment(ref.region + ref.name)) <= _MAX_KEY_BYTES
+    return bool(is_region) and is_short and ref.has_unique_key
 
 
 def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
@@ -85,7 +86,7 @@ def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
     refs, invalid = list(filter(is_valid_ref, selected)), list(filterfalse(is_valid_ref, selected))
     regions = {ref.region for ref in refs}
     text = invalid and (
-        f"{len(invalid):,} stack(s) have an invalid region or too long a name, such as "
+        f"{len(invalid):,} stack(s) have an invalid region or name, such as "
         f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete or exclude them."
     )
     revisions = {region: found for region, found in listing.revisions.items() if region in regions}
