@@ -14,7 +14,7 @@ from runtime.gate import GateEnvironment
 
 def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:
     """Report a run as expired if it timed out or skipped every resource, and all its findings have ended."""
-    is_skipped = {result.status for result in outcome.results} == {RevertStatus.CHANGED}
+    is_skipped = {(r.status, r.is_partial) for r in outcome.results} == {(RevertStatus.CHANGED, False)}
     if outcome.error or not (is_skipped or outcome.ending is RunStatus.EXPIRED):
         return outcome
     store = environment.audit_store

@@ -30,6 +30,7 @@ from infra.shared.asl import (
     build_choice,
     build_invoke_task,
     build_retrier,
+    build_switch,
 )
 
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
@@ -104,17 +105,15 @@ def build_run_definition(
                     "NotifyFailed": "Failed",
                 },
             ),
-            "CheckOutcome": build_choice(
-                "$.notification.ending", {"StringEquals": "reverted"}, "Reverted", "CheckApplied"
-            ),
-            "CheckApplied": build_choice(
+            "CheckOutcome": build_switch(
                 "$.notification.ending",
-                {"StringEquals": "appliedNotConfirmed"},
-                "AppliedNotConfirmed",
-                "CheckPartial",
-            ),
-            "CheckPartial": build_choice(
-                "$.notification.ending", {"StringEquals": "failed"}, "NotReverted", "PartiallyReverted"
+                {
+                    "reverted": "Reverted",
+                    "appliedNotConfirmed": "AppliedNotConfirmed",
+                    "expired": "Expired",
+                    "failed": "NotReverted",
+                },
+                "PartiallyReverted",
             ),
             **{
                 name: {"Type": "Succeed"}
@@ -189,14 +188,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
             "Catch": [build_catcher(["States.ALL"], "Refused")],
             "Next": "CheckPlan",
         },
-        "CheckPlan": {
-            "Type": "Choice",
-            "Choices": [
-                {"Variable": "$.plan.outcome", "StringEquals": outcome, "Next": next_state}
-                for outcome, next_state in outcomes.items()
-            ],
-            "Default": "NothingRevertible",
-        },
+        "CheckPlan": build_switch("$.plan.outcome", outcomes, "NothingRevertible"),
         "Open": {
             "Type": "Task",
             "Resource": START_EXECUTION.format(partition=functions.partition),
@@ -296,14 +288,9 @@ def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: s
             ],
             "Next": "CheckDecision",
         },
-        "CheckDecision": {
-            "Type": "Choice",
-            "Choices": [
-                {"Variable": "$.decision.decision", "StringEquals": decision, "Next": next_state}
-                for decision, next_state in (("approve", approved), ("cancel", "NotifyCancelled"))
-            ],
-            "Default": "NotifyRejected",
-        },
+        "CheckDecision": build_switch(
+            "$.decision.decision", {"approve": approved, "cancel": "NotifyCancelled"}, "NotifyRejected"
+        ),
     }
 
 

@@ -44,6 +44,14 @@ def build_invoke_task(target: LambdaTarget, payload: State, result_keys: tuple[s
     }
 
 
+def build_switch(variable: str, next_states: dict[str, str], default_state: str) -> State:
+    """Build a Choice state that selects the next state by the string at the JSONPath `variable`."""
+    choices = [
+        {"Variable": variable, "StringEquals": value, "Next": name} for value, name in next_states.items()
+    ]
+    return {"Type": "Choice", "Choices": choices, "Default": default_state}
+
+
 def build_choice(variable: str, condition: State, next_state: str, default_state: str) -> State:
     """Build a Choice state with one condition and a default.
 

@@ -38,7 +38,7 @@ class StackRef:
 
     @property
     def has_unique_key(self) -> bool:
-        """False for a cdkd stack named `cfn.Shop`, which would share a CloudFormation stack's keys and ids."""
+        """False for a cdkd stack named `cfn.Shop`, which has the keys and ids of a CloudFormation stack."""
         return self.from_qualified_name(self.qualified_name, self.region) == self
 
     @property
