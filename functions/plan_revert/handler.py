@@ -19,6 +19,7 @@ from driftwarden.remediation.approval.scope import limit_plan, limit_scan, resol
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
 from driftwarden.remediation.plan_models import PlanContent, PlanScope
 from driftwarden.remediation.remaining import list_remaining_drift
+from driftwarden.secrets import LiveResolver
 from plan_revert.runs import find_next_run
 from runtime.function import logger
 from runtime.gate import (
@@ -63,7 +64,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     stack.check_writable()
     scan = stack.scan()
     # The scan fetches only the secrets that it needs, but the requester may have typed any of them.
-    scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
+    if isinstance(scan.scanner.resolver, LiveResolver):
+        scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
     if isinstance(request, FindingsRequest):
         scope = resolve_findings(request.findings, scan)
     else:

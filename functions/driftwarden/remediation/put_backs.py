@@ -93,7 +93,7 @@ class PutBackTracker:
     def _replaces(self, removal: _Change, put_back: _Change) -> bool:
         owner = put_back.record
         # For example, a route uses an added authorizer until the route is reverted.
-        is_used = len(removal.path) > 1 and removal.path[1] in iter_strings(put_back.before)
+        is_used = len(removal.path) > 1 and str(removal.path[1]) in iter_strings(put_back.before)
         return (is_used and any(refers_to(v, removal.record) for v in owner.properties.values())) or any(
             put_back.name in names
             if owner.logical_id == parent.logical_id

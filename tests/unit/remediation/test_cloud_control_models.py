@@ -365,9 +365,3 @@ def test_declared_handler_facts_match_the_schema(spec: ResourceType) -> None:
     for name, value in handler.reset_values.items():
         assert name in schema.root.properties
         assert get_value(build_model(spec.name[5:], {name: None}, {name: ABSENT}), (name,)) == value
-
-
-def test_field_is_reset_to_its_part_of_the_default_object() -> None:
-    live = {"ProtocolDetails": {"PassiveIp": "10.0.0.1", "TlsSessionResumptionMode": "DISABLED"}}
-    model = build_model("Transfer::Server", live, {"ProtocolDetails": {"PassiveIp": "10.0.0.1"}})
-    assert model["ProtocolDetails"] == {"PassiveIp": "10.0.0.1", "TlsSessionResumptionMode": "ENFORCED"}

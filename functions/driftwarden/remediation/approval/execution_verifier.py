@@ -208,7 +208,7 @@ def _list_expected_inputs(
 
     Version 0.3.0 passed the requester's reason instead of the masked one.
     """
-    expected = {
+    expected: dict[str, Any] = {
         **{name: plan.get(name) for name in ("planId", "number", "source", "requestedBy", "review")},
         **{name: request_input.get(name) for name in ("stack", "region")},
         **{name: plan[name] for name in ("account", "stack", "region") if name in plan},

@@ -150,7 +150,7 @@ class _ModelBuilder:
     def _iter_defaults(self, path: SchemaPath) -> Iterator[Any]:
         name, dotted = self.record.resource_type, ".".join(path)
         prop = get_property(name, path)
-        yield get_value(self.handler.reset_values, path)
+        yield self.handler.reset_values.get(dotted, ABSENT)
         yield prop.get_default(get_value(self.desired, path[:-1]), self.desired)
         if (declared := get_declared_properties(name).get(dotted)) and declared.writes:
             yield declared.reset_value

@@ -23,7 +23,7 @@ DOMAIN = ResourceType(
     update_handler=UpdateHandler(
         not_resent=("AdvancedSecurityOptions.MasterUserOptions",),
         finalize_model=_drop_legacy_option,
-        reset_values={"IPAddressType": "ipv4", "SnapshotOptions": {"AutomatedSnapshotStartHour": 0}},
+        reset_values={"IPAddressType": "ipv4"},
         evidence=f"MasterUserOptions reference: it sets the password; the rest: {LIVE_REVERT}",
     ),
 )

@@ -9,11 +9,6 @@ SERVER = ResourceType(
     update_handler=UpdateHandler(
         reset_values={
             "IpAddressType": "IPV4",
-            "ProtocolDetails": {
-                "PassiveIp": "AUTO",
-                "SetStatOption": "DEFAULT",
-                "TlsSessionResumptionMode": "ENFORCED",
-            },
             "S3StorageOptions": {"DirectoryListingOptimization": "DISABLED"},
         },
         evidence=LIVE_REVERT,

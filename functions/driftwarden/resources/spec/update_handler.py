@@ -24,8 +24,7 @@ class UpdateHandler:
         resent_if_known: Write-only paths that can be left out if their value is unknown.
         rejected_if_empty: Paths at which AWS returns an empty value that the schema allows but the service
             rejects.
-        reset_values: By property, the value to send instead of a removal that the handler ignores. The
-            fields of an object also apply singly.
+        reset_values: By path, the value to send instead of a removal that the handler ignores.
         finalize_model: Changes the model in place so that the handler accepts it. Its second argument is the
             model that AWS returned.
         service_properties: Properties that the handler cannot update. The type's own `writes` send them.

@@ -11,8 +11,9 @@ from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
+from driftwarden.resources.spec.sources import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.update_handler import UpdateHandler
 
 _WITH_URI: Final = frozenset({"AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"})
 
@@ -133,4 +134,9 @@ INTEGRATION = ResourceType(
     ),
     writes=(_INTEGRATION,),
     follow_up=shared.require_deployment("Description"),
+)
+
+INTEGRATION_RESPONSE = ResourceType(
+    name="AWS::ApiGatewayV2::IntegrationResponse",
+    update_handler=UpdateHandler(reset_values={"TemplateSelectionExpression": ""}, evidence=LIVE_REVERT),
 )

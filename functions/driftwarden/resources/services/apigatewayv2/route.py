@@ -17,8 +17,9 @@ from driftwarden.resources.services.apigatewayv2.shared import (
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 
@@ -164,4 +165,9 @@ AUTHORIZER = ResourceType(
     },
     writes=(_AUTHORIZER,),
     follow_up=require_deployment("Name"),
+)
+
+ROUTE_RESPONSE = ResourceType(
+    name="AWS::ApiGatewayV2::RouteResponse",
+    update_handler=UpdateHandler(reset_values={"ModelSelectionExpression": ""}, evidence=LIVE_REVERT),
 )

@@ -174,18 +174,3 @@ TRANSIT_GATEWAY_VPC_ATTACHMENT = ResourceType(
         evidence="the transit gateway resource provider sends them to ModifyTransitGatewayVpcAttachment",
     ),
 )
-
-TRANSIT_GATEWAY_ATTACHMENT = ResourceType(
-    name="AWS::EC2::TransitGatewayAttachment",
-    update_handler=UpdateHandler(
-        reset_values={
-            "Options": {
-                "ApplianceModeSupport": "disable",
-                "DnsSupport": "disable",
-                "Ipv6Support": "disable",
-                "SecurityGroupReferencingSupport": "enable",
-            }
-        },
-        evidence=LIVE_REVERT,
-    ),
-)
