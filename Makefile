@@ -146,6 +146,7 @@ schemas: .venv/.stamp
 	@$(PY) -m scripts.generate_schemas
 	@$(PY) -m tests.registry.field_coverage
 	@$(PY) -m tests.registry.stored_reads
+	@$(PY) -m scripts.generate_editable_paths
 	@$(PY) scripts/generate_iam_arns.py
 	@$(PY) -m scripts.generate_iam_access_levels
 	@$(PY) -m scripts.generate_rule_reference

@@ -12,6 +12,7 @@ from driftwarden.remediation.approval import documents
 from driftwarden.reports import document
 from scripts import (
     generate_config_reference,
+    generate_editable_paths,
     generate_iam_access_levels,
     generate_iam_arns,
     generate_rule_reference,
@@ -35,6 +36,7 @@ def main() -> int:
         (generate_type_reference.TARGET, generate_type_reference.render_page()),
         (generate_rule_reference.TARGET, generate_rule_reference.render_page()),
         (generate_config_reference.TARGET, generate_config_reference.render_page()),
+        (generate_editable_paths.TARGET, generate_editable_paths.render_document()),
         (REPORT_SCHEMA, document.render_schema()),
         (EVENT_SCHEMA, eventbridge.render_schema()),
         (FLEET_SCHEMA, fleet_report.render_schema()),

@@ -79,7 +79,7 @@ def test_revert_without_drift_names_the_gaps(account: Account) -> None:
 
 
 @pytest.mark.parametrize("kind", ["DBInstance", "DBCluster"])
-def test_denied_secret_of_a_value_that_cannot_change_is_no_incident(
+def test_denied_secret_of_a_value_that_cannot_change_is_no_gap(
     account: Account, requests: Requests, kind: str
 ) -> None:
     """By default, the CDK takes the user name from the secret as well."""
@@ -94,10 +94,8 @@ def test_denied_secret_of_a_value_that_cannot_change_is_no_incident(
     account.cfn.deploy("Shop", {"Db": (f"AWS::RDS::{kind}", "db", declared)})
     requests.errors["GetSecretValue"] = "AccessDeniedException"
     (resource,) = account.scan().resources
-    assert (is_incomplete(resource), ("MasterUsername",) in [gap.path for gap in resource.gaps]) == (
-        False,
-        True,
-    )
+    assert not is_incomplete(resource)
+    assert [gap.path for gap in resource.gaps] == [("MasterUserPassword",)]
 
 
 def test_write_only_secret_is_not_fetched(account: Account, requests: Requests) -> None:

@@ -14,7 +14,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError, EndpointConnectionError
 
-from tests.handlers.shop_stack import ShopStack, drift, get_changes, shop
+from tests.handlers.shop_stack import ShopStack, drift, get_changes, run, shop
 
 __all__ = ["shop"]
 
@@ -213,3 +213,10 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
     monkeypatch.setattr("driftwarden.scan.code.hash_asset", deny)
     report = shop.scan()
     assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)
+
+
+def test_verified_code_is_not_called_unchecked(harness: Any, shop: ShopStack, live: Any) -> None:
+    release(harness, shop, "a")
+    lines = run("explain", "Shop", "Worker", "--verbose").out.splitlines()
+    verdicts = [line.strip().partition(".")[0] for line in lines if line.strip().startswith("Code")]
+    assert verdicts == ["Code: explained", "CodeSha256: explained"]

@@ -11,9 +11,10 @@ from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.elements import replace_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import DriftPolicy
+from driftwarden.core.findings import DriftPolicy, Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import (
     Acceptance,
     LiveResource,
@@ -23,7 +24,9 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
+from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.decisions import explain_result
+from driftwarden.scan.evaluation import StackEvaluator
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource import ResourceScanner
@@ -94,6 +97,12 @@ class WatchedResource:
         self.scan(live, why=True)
         return self.decisions
 
+    def rate(self, live: Properties) -> tuple[Finding, ...]:
+        """Scan, and return the rated and redacted findings."""
+        self.scan(live)
+        scanner, result = self._last_scan
+        return StackEvaluator(scanner, (), ResourceSelector(), RuleUsage()).evaluate(result).findings
+
     def scan(self, live: Properties | None = None, *, why: bool = False) -> list[str]:
         """Return the paths of the unsuppressed differences, after replacing the live properties if given."""
         self.live = self.live if live is None else live
@@ -122,6 +131,7 @@ class WatchedResource:
         assert result.live is not None, result.resource.reason
         assert snapshot is not None
         self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
+        self._last_scan = scanner, result
         self.differences = [item for item in result.differences if not item.suppression]
         self.suppressed = [item for item in result.differences if item.suppression]
         self.decisions = {row.path: row.verdict for row in explain_result(result)} if why else {}

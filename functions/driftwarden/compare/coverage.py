@@ -1,4 +1,4 @@
-"""Account for each declared property: it is compared, is only an input to the deployment, or is a gap.
+"""Account for each declared property: it is compared, cannot be edited, or is a gap.
 
 A value that the read did not return is a gap unless something shows that it was compared.
 """
@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import takewhile
 from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.rules import PropertyContext, get_record_context
+from driftwarden.compare.name_rules import DEPLOY_INPUT
+from driftwarden.compare.rules import WILDCARD, PropertyContext, get_record_context
 from driftwarden.compare.template import is_declared
 from driftwarden.compare.values import is_disabled, is_empty
 from driftwarden.core.findings import Gap
@@ -21,6 +23,7 @@ from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.schema import get_schema, list_editable_paths
 
 NOT_RETURNED_REASON: Final = "AWS did not return it"
 WRITE_ONLY_REASON: Final = "write-only: the read never returns it"
@@ -43,7 +46,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
     """
     reasons = {}
     for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live]):
-        if is_within(prop.pattern, prop.rules.deploy_inputs):
+        if not is_editable(record.resource_type, prop.pattern):
             continue
         if reason := _explain_uncovered(record, prop):
             is_compared = any(is_within(other, [path]) for other in differing)
@@ -53,6 +56,24 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
         if not is_compared:
             reasons[path] = reason or NOT_RETURNED_REASON
     return tuple(Gap(path=path, reason=reason) for path, reason in sorted(reasons.items(), key=str))
+
+
+def is_editable(resource_type: str, path: Path) -> bool:
+    """Return False for a value that cannot change or is only an input to the deployment: it is no gap."""
+    pattern = tuple(WILDCARD if isinstance(step, int) else step for step in path)
+    return not is_within(pattern, _list_uneditable(resource_type))
+
+
+@cache
+def _list_uneditable(resource_type: str) -> list[Path]:
+    spec, schema = get_declaration(resource_type), get_schema(resource_type)
+    declared = (*spec.deploy_inputs, *spec.immutable) if spec else ()
+    paths: list[Path] = [tuple(path.split(".")) for path in declared]
+    if schema:
+        editable = (*schema.conditional_create_only, *list_editable_paths(resource_type))
+        paths += (path for path in schema.create_only if not overlaps(path, editable))
+        paths += (path for path in schema.write_only if DEPLOY_INPUT.fullmatch(path[-1]))
+    return paths
 
 
 def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:

@@ -223,6 +223,12 @@ RANK_FIELDS = ("Priority", "Order", "RunOrder", "rulePriority")
 WINDOW = re.compile(r"(Maintenance|Backup|Snapshot)Window$")
 """Time windows such as `Mon:03:00-Mon:04:00`, which the database services store in lowercase."""
 
+DEPLOY_INPUT = re.compile(
+    r"AssumeRoleRegion|AutoPublish|BlockPublicPolicy|CallAs|FinalSnapshotName|Force(UpdateEnabled)?"
+    r"|OperationPreferences|PeerRoleArn|PendingWindowInDays|UpdateMethod|WaitFor\w+|\w+On(Update|\w*Deletion)"
+)
+"""Write-only properties that only control a deployment or deletion, in any type."""
+
 CREDENTIAL = re.compile(
     r"(Password|AuthToken|OAuthToken|AccessToken|SecretToken|HECToken|AccessKey|ClientSecret|PrivateKey|SharedSecret)$",
     re.IGNORECASE,

@@ -24,6 +24,7 @@ class Difference:
         is_foreign: Whether another stack declares the live value. If yes, `suppression` is set instead.
         owner_stack: Names another stack that declares the item, but not its live value. No revert writes it.
         hides_values: The values contain another stack's secret, so the finding shows only masks.
+        unhashed: If the values are in a snapshot's form, the change with the real live value, to be rated.
     """
 
     path: Path = field(repr=False)
@@ -41,6 +42,7 @@ class Difference:
     is_foreign: Answer = NO
     owner_stack: str = ""
     hides_values: bool = False
+    unhashed: Difference | None = field(default=None, compare=False, repr=False)
 
     @property
     def is_expected(self) -> bool:

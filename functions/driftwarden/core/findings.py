@@ -136,6 +136,7 @@ class Gap:
         fixable: Whether the user can clear it, for example with a permission. It then alerts and gives exit
             code 2 until it is acknowledged. Other gaps are only reported.
         acknowledged_by: The ignore rule that covers a fixable gap, or "".
+        potential_severity: How severe an edit at this path could be. Lists of gaps are sorted by it.
     """
 
     path: Path
@@ -143,6 +144,7 @@ class Gap:
     reason: str = ""
     fixable: bool = False
     acknowledged_by: str = ""
+    potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from driftwarden.core.exit_codes import get_not_compared_cause
@@ -159,7 +159,26 @@ def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
     """Return the gaps that need no action: permanent and acknowledged ones."""
     gaps = [gap for gap in resource.gaps if gap.acknowledged_by or not gap.fixable]
     has_unknown_id = resource.cause is NotComparedCause.UNRESOLVED_TOKEN and not gaps
-    return [Gap(path=(), reason=resource.reason)] if has_unknown_id else gaps
+    level = resource.potential_severity or SeverityLevel.HIGH
+    return [Gap(path=(), reason=resource.reason, potential_severity=level)] if has_unknown_id else gaps
+
+
+def sort_gaps(
+    resources: Iterable[ResourceResult], select: Callable[[ResourceResult], Iterable[Gap]] = list_quiet_gaps
+) -> list[tuple[ResourceResult, Gap]]:
+    """Return the selected gaps with their resources, riskiest first."""
+    pairs = ((resource, gap) for resource in resources for gap in select(resource))
+    return sorted(pairs, key=lambda pair: pair[1].potential_severity.rank)
+
+
+def sort_uncompared(resources: Iterable[ResourceResult]) -> list[ResourceResult]:
+    """Return the resources with an incomplete comparison, riskiest first."""
+
+    def get_rank(resource: ResourceResult) -> int:
+        whole = (resource.potential_severity or SeverityLevel.LOW).rank
+        return min((gap.potential_severity.rank for gap in resource.gaps if gap.path), default=whole)
+
+    return sorted(filter(get_not_compared_cause, resources), key=get_rank)
 
 
 def format_gap(resource: ResourceResult, gap: Gap) -> str:
@@ -171,11 +190,10 @@ def format_gap(resource: ResourceResult, gap: Gap) -> str:
 
 
 def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
-    """Return one line that counts a stack's quiet gaps and names the first ones, or "" if it has none."""
+    """Return one line that counts a stack's quiet gaps and names the riskiest, or "" if it has none."""
     names = [
         f"{resource.logical_id}:{format_path(gap.path)}".removesuffix(":")
-        for resource in resources
-        for gap in list_quiet_gaps(resource)
+        for resource, gap in sort_gaps(resources)
     ]
     more = f" and {len(names) - _MAX_NAMED_GAPS:,} more" if len(names) > _MAX_NAMED_GAPS else ""
     return escape_controls(f"not compared: {', '.join(names[:_MAX_NAMED_GAPS])}{more}") if names else ""
@@ -188,5 +206,5 @@ def list_unsupported(resources: Iterable[ResourceResult]) -> list[str]:
 
 def list_warnings(warnings: Iterable[str], resources: Iterable[ResourceResult]) -> list[str]:
     """Return a stack's warnings, then the reason for each incomplete comparison."""
-    uncompared = filter(get_not_compared_cause, resources)
+    uncompared = sort_uncompared(resources)
     return [*warnings, *(f"{r.logical_id} ({r.resource_type}): {r.reason}" for r in uncompared if r.reason)]

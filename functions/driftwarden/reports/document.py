@@ -26,7 +26,7 @@ from driftwarden.core.model import (
     StackId,
 )
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
-from driftwarden.reports.display import get_identifiers
+from driftwarden.reports.display import get_identifiers, sort_uncompared
 from driftwarden.reports.records import StoredFinding, StoredOrigin, StoredPolicy, StoredResource
 
 
@@ -165,8 +165,8 @@ class ScanReport(VersionedModel):
 
     @property
     def uncompared(self) -> list[ResourceResult]:
-        """The resources that were not fully compared."""
-        return [resource for resource in self.resources if resource.cause]
+        """The resources that were not fully compared, riskiest first."""
+        return sort_uncompared(self.resources)
 
     @cached_property
     def _resources_by_id(self) -> dict[str, ResourceResult]:

@@ -19,8 +19,9 @@ from driftwarden.reports.display import (
     format_resource,
     format_rule_ids,
     format_suppressed,
-    list_quiet_gaps,
     sort_findings,
+    sort_gaps,
+    sort_uncompared,
     summarize_children,
     summarize_gaps,
 )
@@ -135,13 +136,12 @@ def format_masked(report: StackReport) -> Iterator[StyledLine]:
 def _format_gaps(report: StackReport, *, verbose: bool) -> Iterator[StyledLine]:
     if summary := summarize_gaps(report.resources):
         yield StyledLine(f"  {summary}{'' if verbose else ' (--verbose gives the reasons)'}", "warn")
-    for resource in report.resources if verbose else ():
-        for gap in list_quiet_gaps(resource):
-            yield StyledLine(f"    ! {format_gap(resource, gap)}", "warn")
+    for resource, gap in sort_gaps(report.resources) if verbose else ():
+        yield StyledLine(f"    ! {format_gap(resource, gap)}", "warn")
 
 
 def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
-    resources = list(filter(is_incomplete, report.resources))
+    resources = list(filter(is_incomplete, sort_uncompared(report.resources)))
     if not resources:
         return
     failed = [r for r in resources if _is_uncompared(r)]

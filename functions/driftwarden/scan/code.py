@@ -16,6 +16,7 @@ from urllib3.exceptions import HTTPError
 from driftwarden.aws.denials import format_config_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
+from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Source
@@ -42,6 +43,7 @@ _LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"}
 _SKIPPED_REASON: Final = (
     "CloudFormation adds a file of this name, so only a scanner notices later changes to it"
 )
+_RULE: Final = "The deployed package is compared with the template's code, as CodeSha256."
 _MAX_SKIPPED: Final = 10
 _MAX_WORKERS: Final = 4
 _MAX_SECONDS: Final = 120
@@ -164,7 +166,10 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
             )
         )
     skipped = [Gap(path=(*_CODE, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
-    return replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+    result = replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+    others = (item for item in result.decisions if not overlaps(item.path, (_CODE, path)))
+    checked = (Decision(item, Verdict.EXPLAINED, _RULE) for item in (_CODE, path))
+    return replace(result, decisions=(*others, *checked))
 
 
 def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:

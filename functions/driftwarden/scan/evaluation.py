@@ -20,7 +20,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.scan.custom_resources import CustomResources
@@ -56,7 +56,7 @@ class StackEvaluator:
     def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with rated differences, their findings and the resource's final outcome."""
         resource = result.resource
-        if not (result.differences or resource.cause or is_incomplete(resource)):
+        if not (result.differences or resource.cause or resource.gaps or is_incomplete(resource)):
             return result
         if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
             reasons = (f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable)
@@ -65,6 +65,8 @@ class StackEvaluator:
                 resource, outcome=Outcome.NOT_COMPARED, cause=NotComparedCause.REFUSED, reason=reason
             )
         resource = self._rules.acknowledge_gaps(result.record, resource)
+        rate = partial(self._classifier.rate_gap, result.record)
+        gaps = tuple(replace(gap, potential_severity=rate(gap.path)) for gap in resource.gaps)
         differences = tuple(self._decide(result, item) for item in _assign_printed_paths(result))
         stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
         findings = tuple(assign_ids(stack, list(map(result.redact, differences))))
@@ -75,6 +77,7 @@ class StackEvaluator:
         resource = replace(
             resource,
             outcome=Outcome.DRIFTED if is_drifted else resource.outcome,
+            gaps=gaps,
             potential_severity=self._classifier.get_max_level(resource.resource_type)
             if resource.cause
             else None,
@@ -131,11 +134,14 @@ class StackEvaluator:
 
     def _decide(self, result: ResourceScanResult, difference: Difference) -> Difference:
         record, baseline = result.record, result.resolved_baseline
-        declared = baseline.values if baseline else record.properties
-        severity = self._classifier.classify(difference, record.resource_type, declared, result.differences)
+        declared, live = baseline.values if baseline else record.properties, result.live or {}
+        # A rule is rated as a whole: a secret address range decides what its changed port means.
+        declared = {key: live.get(key, item) if item is UNKNOWN else item for key, item in declared.items()}
+        rated = difference.unhashed or difference
+        severity = self._classifier.classify(rated, record.resource_type, declared, result.differences)
         # An earlier version of a rotated secret is rated where it is found.
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
-        if is_minor and baseline and exposes_credential(difference, baseline, record):
+        if is_minor and baseline and exposes_credential(rated, baseline, record):
             severity = _PLAINTEXT_CREDENTIAL
         custom = "" if difference.is_expected else self._custom_resources.describe(record)
         unsettled = UNSETTLED_REASON if find_unsettled(record, difference.path) else ""

@@ -10,7 +10,7 @@ from functools import partial
 
 from driftwarden.aws.denials import format_key_advice
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps
+from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps, is_editable
 from driftwarden.compare.elements import get_property
 from driftwarden.compare.explain import Decision
 from driftwarden.core.advice import DEPLOY_CHANGE
@@ -179,8 +179,8 @@ class ResourceScanner:
     ) -> ResourceScanResult:
         """Scan a resource like `scan_resource`, but keep only what a report needs, to save memory."""
         result = self.scan_resource(record, prefetched)
-        baseline = result.resolved_baseline if result.differences else None
-        return replace(result, resolved_baseline=baseline, live=None, read_context=None, children=None)
+        result = result if result.differences else replace(result, resolved_baseline=None, live=None)
+        return replace(result, read_context=None, children=None)
 
     def scan_resource(
         self, record: ResourceState, prefetched: PrefetchedResponses | None = None
@@ -213,8 +213,6 @@ class ResourceScanner:
             result = build_uncompared_result(
                 record, Outcome.NOT_COMPARED, reason, NotComparedCause.READ_FAILED
             )
-        outcome = f"{len(result.differences)} differences" if result.differences else result.resource.outcome
-        log.debug("%s/%s (%s): %s", self.state.ref.name, record.logical_id, record.resource_type, outcome)
         return result
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
@@ -339,7 +337,8 @@ class ResourceScanner:
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
         withheld = _find_withheld(live, read_context)
         cause = NotComparedCause.REFUSED if withheld else resolved.cause
-        masked = (Gap(path=path, cause=GapCause.MASKED) for path in resolved.masked)
+        editable = filter(partial(is_editable, record.resource_type), resolved.masked)
+        masked = (Gap(path=path, cause=GapCause.MASKED) for path in editable)
         resource = ResourceResult(
             logical_id=record.logical_id,
             resource_type=record.resource_type,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, TypeAlias
@@ -27,6 +28,8 @@ from driftwarden.scan.secret_sources import (
 )
 from driftwarden.scan.unsettled import exclude_unsettled
 from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
+
+log = logging.getLogger(__name__)
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
@@ -281,6 +284,10 @@ def _evaluate_stack(
     results = tuple(
         map(evaluator.evaluate, found if settings.includes_unsettled else map(exclude_unsettled, found))
     )
+    for result in results:
+        record, count = result.record, len(result.differences)
+        outcome = f"{count} differences" if count else result.resource.outcome
+        log.debug("%s/%s (%s): %s", state.ref.name, record.logical_id, record.resource_type, outcome)
     unread = [evaluator.evaluate(r) for r in _iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
     warnings = (*state.warnings, *([PARTIAL_SCAN_WARNING] if only else ()), *evaluator.iter_warnings(ordered))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare.elements import (
@@ -16,10 +17,11 @@ from driftwarden.compare.elements import (
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
-from driftwarden.core.property_paths import iter_strings, map_leaves
+from driftwarden.core.property_paths import iter_nodes, iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
+from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
@@ -109,6 +111,9 @@ def mask_value(
 def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
     """Return whether redaction hides a word of the live value that the expected value does not have."""
     path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
+    if UNKNOWN in iter_nodes(difference.expected):
+        # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
+        baseline = replace(baseline, redactor=Redactor())
     redacted = _redact_value(difference.live, path, baseline, record)
     live, shown, expected = (
         {word for text in iter_strings(value) for word in _WORD.findall(text)}

@@ -6,8 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from driftwarden.compare.coverage import list_unneeded_paths
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.coverage import is_editable, list_unneeded_paths
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.names import truncate_list
@@ -173,25 +172,20 @@ class _PropertyResolver:
         self.unwritable: dict[str, str] = {}
         self.reference_texts: set[str] = set()
         self._type = record.resource_type
-        self._create_only = get_type_rules(self._type).create_only
         self._no_echo_paths = frozenset(_iter_no_echo_paths(record))
         self._casefolded_no_echo_paths = frozenset(map(casefold_path, self._no_echo_paths))
         self._resolutions = resolutions
         self._substituted = substituted
 
     def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
-        """Record the template's unknown values. A create-only one cannot drift, so it sets no cause."""
+        """Record the template's unknown values."""
         for value in values:
-            if is_within(value.path, self._create_only):
-                self.gaps[value.path] = Gap(path=value.path, reason=f"its value is unknown: {value.reason}")
-            else:
-                reason = f"{format_path(value.path)}: {value.reason}"
-                self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
+            reason = f"{format_path(value.path)}: {value.reason}"
+            self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
 
     def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
-        # No database can rename its master user, although the schema of a cluster does not say so.
-        if is_within(path, self._create_only) or path == ("MasterUsername",):
-            problem = replace(problem, cause=NotComparedCause.UNRESOLVED_TOKEN)  # It cannot drift.
+        if not is_editable(self._type, path):
+            return
         self.problems[problem] = None
         if (fixable := problem.cause is NotComparedCause.REFUSED) or path not in self.gaps:
             reason = problem.reason.removeprefix(f"{format_path(path)}: ")

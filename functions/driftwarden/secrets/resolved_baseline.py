@@ -23,7 +23,7 @@ class ResolvedBaseline:
         template_values: Template properties in plaintext, without unknown values. Used to build requests.
         cause: Why some values cannot be compared, if any.
         reason: User-facing explanation of `cause`.
-        gaps: The paths behind `cause`, and the unknown values that cannot drift.
+        gaps: The paths behind `cause`.
         is_provisional: Whether a value was left unresolved because AWS is not expected to return it.
         masked: The NoEcho paths that exist in the resource.
         display_values: The baseline with references or masks in place of secrets.
@@ -48,5 +48,5 @@ class ResolvedBaseline:
     redactor: Redactor = field(default_factory=Redactor, repr=False)
 
     def list_unknown_paths(self) -> tuple[Path, ...]:
-        """Return the paths of the values that `cause` leaves unknown. Their keys can contain secrets."""
-        return tuple(path for path, leaf in iter_leaves(self.values) if leaf is UNKNOWN) if self.cause else ()
+        """Return the paths of the unknown values, even those that are no gap. Keys can contain secrets."""
+        return tuple(path for path, leaf in iter_leaves(self.values) if leaf is UNKNOWN)

@@ -52,7 +52,10 @@ def test_property_missing_from_baseline_and_response_is_listed() -> None:
         ("RDS::DBInstance", {"MasterUserPassword": "x"}, {("MasterUserPassword",): WRITE_ONLY_REASON}),
         ("RDS::DBInstance", {"DBSnapshotIdentifier": "s", "ApplyImmediately": True}, {}),
         ("SQS::Queue", {"FifoQueue": False, "Tags": [], "DelaySeconds": 0}, {}),
-        ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}, {("CidrBlock",): NOT_RETURNED_REASON}),
+        ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}, {}),
+        ("Lambda::Permission", {"Action": "lambda:InvokeFunction"}, {("Action",): NOT_RETURNED_REASON}),
+        ("CloudFront::Function", {"AutoPublish": True}, {}),
+        ("Lambda::LayerVersion", {"Content": {"S3Bucket": "b", "S3Key": "k"}}, {}),
         ("SQS::Queue", {"NextYearsFlag": False}, {("NextYearsFlag",): UNSUPPORTED_REASON}),
     ],
 )

@@ -111,6 +111,14 @@ def test_scalars_and_absence_are_written_with_a_label(
             {},
             id="part of a document",
         ),
+        pytest.param(
+            "AWS::CodeArtifact::Domain",
+            {"PermissionsPolicyDocument": {"Version": "2012-10-17", "Statement": [STATEMENT]}},
+            ("PermissionsPolicyDocument",),
+            {"Version": "2012-10-17"},
+            {},
+            id="part of a policy whose schema is a plain object",
+        ),
     ],
 )
 def test_anything_else_is_advice(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import lru_cache, partial
@@ -27,11 +28,11 @@ from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
 from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.trails import classify_selectors
-from driftwarden.compare.severity.values import is_unset
+from driftwarden.compare.severity.values import is_masked, is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel
-from driftwarden.core.property_paths import iter_fields, replace_value
+from driftwarden.core.property_paths import get_value, iter_fields, iter_leaves, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -54,6 +55,10 @@ _TAG_CONDITIONS: Final = (
     "s3:existingobjecttag/",
     "ec2:resourcetag/",
 )
+_ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
+"""Policies, traffic rules and code, which are rated by their contents instead of a rule for their path."""
+_SAFEST: Final = {r"(?i:true|enabled?)|[A-Z_]+": "OFF", r"[A-Z_]+": "REQUIRED", r"\d+": 1e9, r"[\[{].*": "{}"}
+"""By the form of a live value, what a masked expected value is also taken for, so that it lowers nothing."""
 _TAG_STRUCTURE_KEYS: Final = frozenset({"Tags", "*", "Key", "Value"})
 
 
@@ -96,6 +101,14 @@ class StackClassifier:
             severity = escalate_foreign_account(difference, severity, self._trusted, self._list_members)
         return _explain_mismatch(difference, severity)
 
+    def rate_gap(self, record: ResourceState, path: Path) -> SeverityLevel:
+        """Return the highest level that an edit at an uncompared path could have, judging by its names."""
+        levels = [SeverityLevel.CRITICAL] if _ACCESS_PATH.search(".".join(map(str, path))) else []
+        for leaf, _ in iter_leaves(get_value(record.properties, path), path):
+            pattern = tuple("*" if isinstance(step, int) else step for step in leaf)
+            levels += (rule.level for rule in get_rules_for_path(record.resource_type, pattern))
+        return min(levels, key=lambda level: level.rank, default=_DEFAULT_SEVERITY.level)
+
     def get_max_level(self, resource_type: str) -> SeverityLevel:
         """Return the highest level of any property rule for a resource type."""
         return min((rule.level for rule in get_severity_rules(resource_type)), key=lambda level: level.rank)
@@ -122,10 +135,22 @@ def classify_change(
         if not change.path[2:] and change.live is ABSENT:
             return classify_deletion(children.resource_type)
         change, resource_type = replace(change, path=change.path[2:], parent=None), children.resource_type
+    if "Statement" in change.path[:-1]:
+        # A principal or an action means nothing without the rest of its statement.
+        path = change.path[: change.path.index("Statement")]
+        document, inner = get_value(declared, path), change.path[len(path) :]
+        before, after = (replace_value(document, inner, side) for side in (change.expected, change.live))
+        change = Difference(path=path, expected=before, live=after)
     change = prepare_change(change, resource_type)
     severities = classify_access_change(change, resource_type, declared or {})
     if severities is None:
         leaves = split_change(_fill_default(change, resource_type))
+        leaves += [
+            replace(leaf, before=safe)
+            for leaf in leaves
+            for form, safe in _SAFEST.items()
+            if is_masked(leaf.before) and re.fullmatch(form, str(leaf.after), re.DOTALL)
+        ]
         severities = [_classify_leaf(leaf, resource_type) for leaf in leaves]
         if TAGS_RULE.severity in severities and _get_tag_keys(change) & {key.lower() for key in access_tags}:
             severities.append(_ACCESS_TAG)

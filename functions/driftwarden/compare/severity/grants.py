@@ -137,7 +137,8 @@ def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -
     """
     recorded, live = extract_statements(before), extract_statements(after)
     if not recorded and not live:
-        return None
+        is_secret_policy = before == "***" and path and _POLICY_PROPERTY.fullmatch(str(path[-1]))
+        return [_REMOVED_DENY] if is_secret_policy and is_unset(after) else None
     if not live and resource_type in _OPEN_WITHOUT_POLICY:
         return [_REMOVED_DENY]
     added = find_uncovered(

@@ -100,7 +100,7 @@ def _is_downgrade(before: Any, after: Any) -> bool:
     """Compare versions of the same product, such as `8.0.35` or `python3.13`."""
     old, new = (re.fullmatch(r"(\D*)(\d.*)", to_text(value)) for value in (before, after))
     if not (old and new and old[1] == new[1]):
-        return False
+        return is_masked(before)
     return [*map(int, re.findall(r"\d+", new[2]))] < [*map(int, re.findall(r"\d+", old[2]))]
 
 

@@ -10,7 +10,6 @@ from typing import Any, Final
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.notifications.alert.summary import AlertSummary
 from driftwarden.reports.display import SIDES, get_sides, sort_findings, summarize_children
@@ -189,10 +188,7 @@ def _select_findings(summary: AlertSummary, limit: int) -> tuple[list[Finding], 
 
 def _build_lists(summary: AlertSummary, findings: Sequence[Finding], limit: int) -> dict[str, Any]:
     document, due = summary.document, {resource.logical_id for resource in summary.uncompared}
-    uncompared = sorted(
-        document.uncompared,
-        key=lambda r: (r.logical_id not in due, (r.potential_severity or SeverityLevel.LOW).rank),
-    )
+    uncompared = sorted(document.uncompared, key=lambda resource: resource.logical_id not in due)
     omitted = {
         "findings": sum(document.levels.values()) - len(findings),
         "notCompared": len(uncompared) - limit,

@@ -20,6 +20,7 @@ from driftwarden.reports.display import (
     format_suppressed,
     list_warnings,
     sort_findings,
+    sort_gaps,
     summarize_children,
 )
 from driftwarden.reports.document import ScanReport
@@ -152,8 +153,7 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, 
     def list_gaps(cause: GapCause) -> list[str]:
         return [
             f"{format_resource(resource)} {format_path(gap.path)}: {gap.reason}".removesuffix(": ")
-            for resource in scan.resources
-            for gap in resource.list_gaps(cause)
+            for resource, gap in sort_gaps(scan.resources, lambda item: item.list_gaps(cause))
         ]
 
     uncompared = [

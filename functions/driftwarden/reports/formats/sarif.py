@@ -15,10 +15,10 @@ from driftwarden.reports.display import (
     format_description,
     format_gap,
     format_suppressed,
-    list_quiet_gaps,
     list_unsupported,
     list_warnings,
     sort_findings,
+    sort_gaps,
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.version import __version__
@@ -130,9 +130,8 @@ def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
     notes = list(map(format_suppressed, sort_findings(scan.findings, suppressed=True)))
     notes += (
         f"not compared: {format_gap(resource, gap)}"
-        for resource in scan.resources
+        for resource, gap in sort_gaps(scan.resources)
         if resource.gaps
-        for gap in list_quiet_gaps(resource)
     )
     warnings = [
         f"{r.logical_id} ({r.resource_type}) was not fully compared: {r.cause}" for r in scan.uncompared

@@ -11,16 +11,15 @@ import zlib
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from driftwarden.compare.coverage import is_editable
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Path, ResourceState
-from driftwarden.core.property_paths import is_within
 from driftwarden.reports.document import Notice
 from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.model import FindingHistory
 from driftwarden.resources.registry import find_parent_type
-from driftwarden.resources.schema import get_schema
 from driftwarden.version import __version__
 
 _COMPARED: Final = "+"
@@ -62,17 +61,16 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
 
 
 def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
-    """Return why paths were not compared, except for those that only a replacement can change."""
+    """Return why paths were not compared, except for those that cannot be edited."""
     if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
         return {(): resource.reason}
     reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
     reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
     reasons |= {value.path: value.reason for value in record.unknown_values}
-    schema = get_schema(record.resource_type) if reasons else None
     return {
         declared: reason
         for path, reason in reasons.items()
-        if not (schema and is_within(path, schema.create_only))
+        if is_editable(record.resource_type, path)
         if (declared := _find_declared(record.properties, path)) is not None
     }
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.reports.display import format_gap, list_quiet_gaps, list_unsupported, list_warnings
+from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import LastScan
 from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
@@ -26,7 +26,7 @@ def summarize_scan(report: ScanReport) -> LastScan:
         ),
         *list_warnings((), report.resources),
         *list_unsupported(report.resources),
-        *(format_gap(resource, gap) for resource in report.resources for gap in list_quiet_gaps(resource)),
+        *(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources)),
     ]
     page_key = build_html_key(build_report_key(report.stack_id, report.finished_at, report.scan_id))
     # A scanner always stores the HTML page if findings are open.

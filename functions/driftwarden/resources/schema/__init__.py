@@ -8,6 +8,7 @@ from __future__ import annotations
 from driftwarden.resources.schema.store import (
     get_schema,
     get_schema_date,
+    list_editable_paths,
     list_known_types,
     list_unread_paths,
     was_path_known,
@@ -20,6 +21,7 @@ __all__ = [
     "TypeSchema",
     "get_schema",
     "get_schema_date",
+    "list_editable_paths",
     "list_known_types",
     "list_unread_paths",
     "was_path_known",

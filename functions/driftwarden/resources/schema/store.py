@@ -93,9 +93,14 @@ def list_unread_paths(type_name: str) -> tuple[SchemaPath, ...]:
 
     A path includes everything below it. The list does not apply to reads through Cloud Control.
     """
-    return tuple(tuple(path.split(".")) for path in _load_unread().get(type_name, ()))
+    return tuple(tuple(path.split(".")) for path in _load_paths("unread.json").get(type_name, ()))
+
+
+def list_editable_paths(type_name: str) -> tuple[SchemaPath, ...]:
+    """Return the create-only paths that the service's own API may be able to change."""
+    return tuple(tuple(path.split(".")) for path in _load_paths("editable.json").get(type_name, ()))
 
 
 @cache
-def _load_unread() -> dict[str, list[str]]:
-    return dict(orjson.loads(resources.files(__package__).joinpath("unread.json").read_bytes()))
+def _load_paths(file_name: str) -> dict[str, list[str]]:
+    return dict(orjson.loads(resources.files(__package__).joinpath(file_name).read_bytes()))

@@ -58,6 +58,7 @@ _DNS: Final = {
 SERVICE = ResourceType(
     name="AWS::ServiceDiscovery::Service",
     attributes={"Arn": build_arn_template("servicediscovery", "service/{id}")},
+    immutable=("DnsConfig.NamespaceId",),
     service="servicediscovery",
     not_found_codes=_SERVICE_NOT_FOUND,
     calls=(

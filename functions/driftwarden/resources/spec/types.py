@@ -273,6 +273,7 @@ class ResourceType:
         properties: Declarations by property name or dotted path, sorted.
         deploy_inputs: Dotted paths that only control a deployment or deletion, or address the resource. AWS
             keeps nothing of them that could be edited, so they are no gap.
+        immutable: Dotted paths that no API can change, where the schema or `editable.json` says otherwise.
         optional_read: Why a denied read is a permanent gap rather than a failure.
         non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
             With Cloud Control, the properties are under `model`.
@@ -322,6 +323,7 @@ class ResourceType:
     camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
     deploy_inputs: tuple[str, ...] = ()
+    immutable: tuple[str, ...] = ()
     optional_read: str = ""
     non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     read_formats: Mapping[str, int] = field(default_factory=dict)

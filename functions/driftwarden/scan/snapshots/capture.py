@@ -159,11 +159,11 @@ class CaptureComparison:
             expected = replace_value(expected, path, get_value(self._expected, path))
         # A property that a baseline lacks is judged by heuristics, but one that it has as None is not.
         expected = dict.fromkeys(live) | expected
-        record, encode = replace(self._record, observed=expected), self._encoder.encode_value
+        record = replace(self._record, observed=expected)
         for item in find_differences(record, expected, live, self._context):
             if overlaps(item.path, paths):
-                before = ABSENT if item.expected is None else encode(item.path, item.expected)
-                yield replace(item, expected=before, live=encode(item.path, item.live), parent=None)
+                before = ABSENT if item.expected is None else item.expected
+                yield self._encoder.encode_difference(replace(item, expected=before))
 
     def iter_decisions(self, earlier: Properties) -> Iterator[Decision]:
         """Yield a decision for each value that is as in the capture that an earlier scan stored."""

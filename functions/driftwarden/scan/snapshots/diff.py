@@ -235,8 +235,7 @@ class SnapshotDiffer:
                 item = replace(item, seen_as_drift=overlaps(item.path, snapshot.changed_paths))
             is_absorbed = overlaps(item.path, deployment.absorbed_paths) and not item.suppression
             if is_absorbed and is_hashed(item.expected):
-                encoded = encoder.encode_value(item.path, item.live)
-                item = replace(item, live=encoded, revertible=False, parent=None)
+                item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
             return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at) if is_absorbed else item
 
         differences = list(map(annotate, result.differences))

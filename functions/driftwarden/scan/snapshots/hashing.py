@@ -6,7 +6,7 @@ import hashlib
 import hmac
 import json
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final, TypeAlias
 
 from driftwarden.core.difference import Difference
@@ -54,6 +54,12 @@ class ValueEncoder:
         if value is ABSENT:
             return value
         return self._encode(value, mask_value(path, value, self.baseline, self.record))
+
+    def encode_difference(self, item: Difference) -> Difference:
+        """Return a difference with its values in the stored form. It keeps the real live value for rating."""
+        expected, live = (self.encode_value(item.path, side) for side in (item.expected, item.live))
+        unhashed = replace(item, expected=to_display_value(expected), parent=None)
+        return replace(item, expected=expected, live=live, parent=None, unhashed=unhashed)
 
     def restore(self, stored: Any, value: Any) -> Any:
         """Return `stored` with the parts of `value` in place of the hashes that may match them."""

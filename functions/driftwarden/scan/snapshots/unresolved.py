@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_element, index_elements
 from driftwarden.compare.rules import PropertyContext
@@ -70,7 +71,7 @@ class UnresolvedValueTracker:
         reported, found = [item.path for item in result.differences], []
         keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
         unclaimed = {key: entry for key, entry in self._stored.items() if key not in keys.values()}
-        for path, (live, matched) in tracked.items():
+        for path, (expected, live, matched) in tracked.items():
             key = keys[path]
             if old := self._stored.get(key):
                 self.entries[key] = old
@@ -82,24 +83,25 @@ class UnresolvedValueTracker:
                 continue
             if old and not overlaps(path, unknown) and not self._encoder.may_match(old.expected, matched):
                 old = None
-            found.append(self._track(key, old, path, live, matched))
+            found.append(self._track(key, old, Difference(path=path, expected=expected, live=live), matched))
         return list(filter(None, found))
 
     def _index_unresolved(
         self, result: ResourceScanResult, values: Properties
-    ) -> dict[Path, tuple[Any, list[str]]]:
-        """Return the live value and its unknown parts at each path where `values` is unknown."""
+    ) -> dict[Path, tuple[Any, Any, list[str]]]:
+        """Return (expected, live, the live unknown parts) at each path where `values` is unknown."""
         if not _has_unknown(values):
             return {}
         differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
         return {
-            path: (live, sorted(set(_iter_matched(expected, live))))
+            path: (expected, live, sorted(set(_iter_matched(expected, live))))
             for path, expected, live in _iter_unresolved(differ, differ.root, values, result.live)
         }
 
     def _track(
-        self, key: str, old: UnresolvedSnapshot | None, path: Path, live: Any, matched: list[str]
+        self, key: str, old: UnresolvedSnapshot | None, change: Difference, matched: list[str]
     ) -> Difference | None:
+        path, live = change.path, change.live
         encoder, declaration = self._encoder, digest_declaration(self._offline_record, path)
         read_format = sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
         if old and old.read_format != read_format and old.expected == old.last_seen:
@@ -138,6 +140,7 @@ class UnresolvedValueTracker:
             source=Source.SNAPSHOT,
             since=entry.since,
             revertible=False,
+            unhashed=change,
         )
 
 
@@ -145,7 +148,7 @@ def _iter_unresolved(
     differ: ResourceDiffer, prop: PropertyContext, expected: Any, live: Any
 ) -> Iterator[tuple[Path, Any, Any]]:
     """Yield (path, expected, live) at the deepest addressable paths that contain an unknown value."""
-    if not _has_unknown(expected) or (prop.path and (prop.create_only or prop.never_read_back)):
+    if not _has_unknown(expected) or prop.never_read_back or not is_editable(prop.rules.name, prop.pattern):
         return
     if isinstance(expected, Mapping) and isinstance(live, Mapping):
         for name, value in expected.items():

@@ -179,6 +179,13 @@ def test_deleting_only_a_credential_from_a_script_is_medium(is_encoded: bool) ->
     assert (found.level.value, found.reason) == ("medium", "a credential was removed from code")
 
 
+@pytest.mark.parametrize(("action", "level"), [("BLOCK", "medium"), ("ALLOW", "high")])
+def test_added_firewall_rule_is_stricter_unless_it_allows(action: str, level: str) -> None:
+    rule = {"Action": "BLOCK", "Priority": 9}
+    rules = [rule], [rule, {"Action": action, "Priority": 1}]
+    assert classify("Route53Resolver::FirewallRuleGroup", "FirewallRules", *rules).level == level
+
+
 def test_shorter_session_is_stricter() -> None:
     found = classify("SSO::PermissionSet", "SessionDuration", "PT2H", "PT45M")
     assert found.reason == "stricter than the template: SessionDuration was lowered"

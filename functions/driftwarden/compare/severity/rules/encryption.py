@@ -171,7 +171,7 @@ RULES: Final = (
             "**.SslPolicy **.MinimumProtocolVersion **.SecurityPolicy **.SecurityPolicyName "
             "**.TLSSecurityPolicy"
         ),
-        when=triggers.Trigger("allows older TLS versions", _is_tls_downgrade),
+        when=triggers.Trigger("allows older TLS versions", _is_tls_downgrade, safest="TLSv1.3_2099"),
         level=SeverityLevel.HIGH,
         reason="the TLS policy was downgraded",
         controls="ELB.17 CloudFront.15 CloudFront.10",

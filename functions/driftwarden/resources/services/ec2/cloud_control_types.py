@@ -89,16 +89,11 @@ def _drop_derived_iops(model: Model, _: Properties) -> None:
         drop_fields(model, "Iops")
 
 
+_IMMUTABLE = ("AvailabilityZone", "AvailabilityZoneId", "Encrypted", "KmsKeyId", "OutpostArn", "SnapshotId")
 VOLUME = ResourceType(
     name="AWS::EC2::Volume",
-    cdkd_replaces=(
-        "AvailabilityZone",
-        "AvailabilityZoneId",
-        "Encrypted",
-        "KmsKeyId",
-        "OutpostArn",
-        "SnapshotId",
-    ),
+    cdkd_replaces=_IMMUTABLE,
+    immutable=_IMMUTABLE,
     restore="ec2:CreateVolume, if a snapshot exists",
     derived_from={"Iops": ("Size", "VolumeType"), "Throughput": ("VolumeType",)},
     properties={

@@ -77,6 +77,7 @@ _DEFAULT_GROUP = Call(
 VPC = ParentType(
     name="AWS::EC2::VPC",
     deploy_inputs=("Ipv4IpamPoolId", "Ipv4NetmaskLength"),
+    immutable=("CidrBlock",),
     extra_read_calls=(_DEFAULT_ACL, _DEFAULT_GROUP),
     attributes={
         "DefaultNetworkAcl": LiveAttribute("NetworkAcls.0.NetworkAclId", _DEFAULT_ACL),
@@ -141,6 +142,7 @@ _RECORDS_ON_LAUNCH: Final = ("EnableResourceNameDnsAAAARecord", "EnableResourceN
 SUBNET = ResourceType(
     name="AWS::EC2::Subnet",
     deploy_inputs=("Ipv4IpamPoolId", "Ipv4NetmaskLength", "Ipv6IpamPoolId", "Ipv6NetmaskLength"),
+    immutable=("CidrBlock",),
     attributes={
         "AvailabilityZone": LiveAttribute("AvailabilityZone"),
         "AvailabilityZoneId": LiveAttribute("AvailabilityZoneId"),

@@ -91,6 +91,7 @@ _CLUSTER_CHILDREN = (
 DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
     deploy_inputs=(*common.RESTORE_INPUTS, "DeleteAutomatedBackups", "SourceRegion"),
+    immutable=("MasterUsername",),
     attributes={
         "DBClusterArn": build_arn_template("rds", "cluster:{id}"),
         "DBClusterResourceId": LiveAttribute("DbClusterResourceId"),

@@ -1,0 +1,138 @@
+"""Generate `editable.json`: the create-only properties that a person may be able to change.
+
+"Create-only" means that CloudFormation replaces the resource. The service's own API can often change the
+value in place, as `ModifySecurityGroupRules` does for the `CidrIp` of an `AWS::EC2::SecurityGroupIngress`.
+Such a value is a gap if it cannot be compared. A wrong entry only adds a gap, so doubtful cases are listed.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from botocore.loaders import Loader
+
+from driftwarden.resources.schema import SchemaPath, TypeSchema, get_schema, list_known_types, store
+
+TARGET: Final = Path(store.__file__).with_name("editable.json")
+
+_EDIT: Final = re.compile(
+    r"(?:Admin|Batch)?(?:Add|Assign|Associate|Attach|Change|Disable|Enable|Grant|Modify|Move|Put|Rename"
+    r"|Replace|Set|Update|Upgrade)([A-Z].*)"
+)
+_LINK_TYPE: Final = re.compile(
+    r"(Assignment|Association|Attachment|Entry|Grant|Permissions?|Policy|Route|Rule)$"
+)
+"""Without an update handler, these are edited by deleting and creating them, often under the same id."""
+_DOUBTFUL: Final = re.compile(r"EngineVersion|Password|Policy$|Publicly|SecurityGroup|Tags|TagSpecifications")
+"""Often edited through another resource, as security groups are through a network interface."""
+_AFFIXES: Final = re.compile(
+    r"^(add|new)|(arn|id|identifier|name|list|configuration|config|option|setting)?s?$"
+)
+_MAX_DEPTH: Final = 3
+_RENAMED: Final = {
+    "Budgets::Budget": "NotificationsWithSubscribers",  # UpdateSubscriber
+    "DirectoryService::MicrosoftAD": "Edition",  # UpdateDirectorySetup
+    "EC2::Instance": (
+        "ImageId "  # CreateReplaceRootVolumeTask
+        "Ipv6AddressCount Ipv6Addresses "  # AssignIpv6Addresses
+        "LaunchTemplate "  # It stands for the settings that it supplies.
+        "LicenseSpecifications "  # UpdateLicenseSpecificationsForResource
+        "PlacementGroupName"  # ModifyInstancePlacement
+    ),
+    "EC2::SecurityGroupEgress": "*",  # ModifySecurityGroupRules
+    "EC2::SecurityGroupIngress": "*",
+    "ElastiCache::ReplicationGroup": (
+        "GlobalReplicationGroupId "  # DisassociateGlobalReplicationGroup
+        "PreferredCacheClusterAZs"  # IncreaseReplicaCount
+    ),
+    "EMR::Cluster": "Steps",  # AddJobFlowSteps
+    "EMR::InstanceGroupConfig": "Configurations",  # ModifyInstanceGroups
+    "Lambda::Version": "ProvisionedConcurrencyConfig",  # PutProvisionedConcurrencyConfig
+    "Neptune::DBCluster": "GlobalClusterIdentifier",  # RemoveFromGlobalCluster
+}
+"""Edits that the search by name misses, with their operations."""
+
+
+class _Operation(NamedTuple):
+    subject: str
+    required: frozenset[str]
+    fields: frozenset[str]
+
+
+def _to_stem(name: str) -> str:
+    """Give `SubnetIds`, `subnetId` and `NewSubnet` the same form."""
+    return _AFFIXES.sub("", name.lower()).removesuffix("s") or name.lower()
+
+
+def _iter_fields(shapes: Mapping[str, Any], name: str, depth: int) -> Iterator[str]:
+    shape = shapes[name]
+    if "member" in shape:
+        yield from _iter_fields(shapes, shape["member"]["shape"], depth)
+    for field, member in shape.get("members", {}).items() if depth else ():
+        yield _to_stem(field)
+        yield from _iter_fields(shapes, member["shape"], depth - 1)
+
+
+def _load_edits() -> dict[str, list[_Operation]]:
+    """Return the operations that edit a resource, by each name of their service."""
+    edits = defaultdict(list)
+    for service in Loader().list_available_services("service-2"):
+        model = Loader().load_service_model(service, "service-2")  # A shared loader keeps every model.
+        shapes, metadata = model["shapes"], model["metadata"]
+        operations = [
+            _Operation(
+                match[1].lower(),
+                frozenset(map(str.lower, shapes[item["input"]["shape"]].get("required", ()))),
+                frozenset(_iter_fields(shapes, item["input"]["shape"], _MAX_DEPTH)),
+            )
+            for name, item in model["operations"].items()
+            if (match := _EDIT.match(name)) and "input" in item
+        ]
+        for name in {service, metadata["serviceId"], metadata.get("signingName", metadata["endpointPrefix"])}:
+            edits[_to_key(name)] += operations
+    return edits
+
+
+def _to_key(service: str) -> str:
+    return re.sub(r"\W", "", service.lower())
+
+
+def _find_editable(schema: TypeSchema, edits: Mapping[str, list[_Operation]]) -> Iterator[SchemaPath]:
+    _, service, noun, *_ = schema.name.split("::")
+    prefixes = [action.partition(":")[0] for action in schema.read_actions]
+    key = next((key for key in map(_to_key, (service, *prefixes)) if key in edits), "")
+    subject = noun.lower().removesuffix("v2")
+    addresses = {subject + suffix for suffix in ("arn", "id", "identifier", "name")}
+    operations = [
+        item for item in edits.get(key, ()) if item.subject.startswith(subject) or addresses & item.required
+    ]
+    fields = {field for item in operations for field in item.fields}
+    fields |= {_to_stem(item.subject.removeprefix(subject)) for item in operations}
+    renamed = _RENAMED.get(schema.name.removeprefix("AWS::"), "").split()
+    is_link = not schema.updatable and _LINK_TYPE.search(noun)
+    # API Gateway's requests name no fields.
+    has_any_field = not key or is_link or "*" in renamed or "patchoperation" in fields
+    for path in schema.create_only:
+        name = next(step for step in reversed(path) if step != "*")
+        is_named = _to_stem(name) in fields or _DOUBTFUL.search(name) or path[0] in renamed
+        is_own_name = len(path) == 1 and (name in schema.identifier or name.lower() in addresses)
+        if (has_any_field or is_named) and not is_own_name:
+            yield path
+
+
+def render_document() -> str:
+    """Return the JSON text, with one line per resource type."""
+    edits, lines = _load_edits(), []
+    for schema in filter(None, map(get_schema, sorted(list_known_types()))):
+        if paths := sorted(".".join(path) for path in _find_editable(schema, edits)):
+            lines.append(f'  "{schema.name}": {json.dumps(paths)}')
+    return "{\n" + ",\n".join(lines) + "\n}\n"
+
+
+if __name__ == "__main__":
+    TARGET.write_text(render_document(), encoding="utf-8")
