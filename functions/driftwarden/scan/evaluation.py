@@ -141,7 +141,7 @@ class StackEvaluator:
         severity = self._classifier.classify(rated, record.resource_type, declared, result.differences)
         # An earlier version of a rotated secret is rated where it is found.
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
-        if is_minor and baseline and exposes_credential(rated, baseline, record):
+        if is_minor and baseline and exposes_credential(difference, baseline, record):
             severity = _PLAINTEXT_CREDENTIAL
         custom = "" if difference.is_expected else self._custom_resources.describe(record)
         unsettled = UNSETTLED_REASON if find_unsettled(record, difference.path) else ""

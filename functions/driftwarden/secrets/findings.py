@@ -111,9 +111,10 @@ def mask_value(
 def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
     """Return whether redaction hides a word of the live value that the expected value does not have."""
     path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
-    if UNKNOWN in iter_nodes(difference.expected):
+    if difference.unhashed and UNKNOWN in iter_nodes(difference.unhashed.expected):
         # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
         baseline = replace(baseline, redactor=Redactor())
+    difference = difference.unhashed or difference
     redacted = _redact_value(difference.live, path, baseline, record)
     live, shown, expected = (
         {word for text in iter_strings(value) for word in _WORD.findall(text)}
