@@ -80,7 +80,7 @@ def _iter_fields(shapes: Mapping[str, Any], name: str, depth: int) -> Iterator[s
 
 def _load_edits() -> dict[str, list[_Operation]]:
     """Return the operations that edit a resource, by each name of their service."""
-    edits = defaultdict(list)
+    edits: dict[str, list[_Operation]] = defaultdict(list)
     for service in Loader().list_available_services("service-2"):
         model = Loader().load_service_model(service, "service-2")  # A shared loader keeps every model.
         shapes, metadata = model["shapes"], model["metadata"]

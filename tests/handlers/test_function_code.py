@@ -220,3 +220,8 @@ def test_verified_code_is_not_called_unchecked(harness: Any, shop: ShopStack, li
     lines = run("explain", "Shop", "Worker", "--verbose").out.splitlines()
     verdicts = [line.strip().partition(".")[0] for line in lines if line.strip().startswith("Code")]
     assert verdicts == ["Code: explained", "CodeSha256: explained"]
+
+
+def test_result_is_logged_after_the_code_is_compared(harness: Any, shop: ShopStack, live: Any) -> None:
+    release(harness, shop, "b")
+    assert "Shop/Worker (AWS::Lambda::Function): 1 differences" in drift("--strict", "--verbose").out

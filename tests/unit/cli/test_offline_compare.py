@@ -94,11 +94,11 @@ REFERENCE = "{{resolve:secretsmanager:prod/db:SecretString:password}}"
 def test_an_unresolvable_reference_is_not_compared_and_not_shown() -> None:
     actual = compare_case(
         resourceType="AWS::RDS::DBInstance",
-        properties={"MasterUsername": REFERENCE},
-        aws={"MasterUsername": "hunter2"},
+        properties={"DBParameterGroupName": REFERENCE},
+        aws={"DBParameterGroupName": "hunter2"},
     )
     assert "hunter2" not in str(actual)
-    assert [gap["path"] for gap in actual.pop("gaps")] == ["MasterUsername"]
+    assert [gap["path"] for gap in actual.pop("gaps")] == ["DBParameterGroupName"]
     assert actual == {"id": "case-1", "outcome": "notCompared", "changes": [], "cause": "unresolvedToken"}
 
 
