@@ -58,6 +58,48 @@ class FakeStack:
         )
 
 
+class History:
+    """Records the operations on one resource of a stack, oldest first."""
+
+    def __init__(self, stack: FakeStack, logical_id: str = "It") -> None:
+        self.stack, self.row = stack, stack.rows[logical_id]
+
+    def add(self, status: str, properties: Any = None, reason: str = "", **fields: Any) -> History:
+        self.row["ResourceStatus"] = status
+        event = {**self.row, "ResourceStatusReason": reason, **fields}
+        recorded = {} if properties is None else {"ResourceProperties": json.dumps(properties)}
+        self.stack.events.insert(0, recorded | event)
+        return self
+
+    def add_status(self, *statuses: str) -> History:
+        own = {"LogicalResourceId": "Shop", "PhysicalResourceId": self.stack.arn}
+        self.stack.events[:0] = [{**own, "ResourceStatus": status} for status in reversed(statuses)]
+        return self
+
+    def create(self) -> History:
+        return self.add("CREATE_COMPLETE").add_status("CREATE_COMPLETE")
+
+    def adopt(self, properties: Any, outcome: str = "IMPORT_COMPLETE", recorded: Any = None) -> History:
+        """Import the resource. `recorded` replaces the properties in the event IMPORT_COMPLETE."""
+        self.add("IMPORT_COMPLETE", recorded or properties, "Resource import completed.")
+        self.add(
+            "UPDATE_IN_PROGRESS", properties, "Apply stack-level tags to imported resource if applicable."
+        )
+        return self.add("UPDATE_COMPLETE", properties).add_status(outcome)
+
+    def update(self, properties: Any, outcome: str = "UPDATE_COMPLETE", **fields: Any) -> History:
+        self.add_status("UPDATE_IN_PROGRESS").add("UPDATE_IN_PROGRESS", properties)
+        return self.add("UPDATE_COMPLETE", properties, **fields).add_status(outcome)
+
+    def roll_back(self, properties: Any) -> History:
+        self.add_status("UPDATE_ROLLBACK_IN_PROGRESS").add("UPDATE_COMPLETE", properties)
+        return self.add_status("UPDATE_ROLLBACK_COMPLETE_CLEANUP_IN_PROGRESS", "UPDATE_ROLLBACK_COMPLETE")
+
+    def replace(self, old_id: str) -> History:
+        reason = "Requested update requires the creation of a new physical resource; hence creating one."
+        return self.add("UPDATE_IN_PROGRESS", None, reason, PhysicalResourceId=old_id).add("UPDATE_COMPLETE")
+
+
 class FakeCloudFormation:
     """Answers every CloudFormation request. Create it after other patches of `_make_api_call`.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from enum import Enum, StrEnum
@@ -249,6 +249,9 @@ class StackState:
     a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
     not be loaded. `is_own` marks a stack of a Driftwarden deployment, which is never reverted.
     `list_relatives` is `StackSource.list_relatives` for this stack.
+    `iter_versions` yields the properties with which a resource was deployed, newest first, and UNKNOWN where
+    they are not recorded. The last item is those of its import, or ABSENT if a deployment created it, which
+    cdkd's state is trusted to mean. It raises StateError if the history cannot be read that far.
     `is_stable` is False during a CloudFormation deployment, and after one that failed.
     `deployment_started_at` (ISO 8601) and `deployment_role` describe CloudFormation's last stack operation.
     """
@@ -264,6 +267,9 @@ class StackState:
     warnings: tuple[str, ...] = ()
     list_relatives: Callable[[], Mapping[StackRef, Callable[[], StackState]]] = field(
         default=dict, compare=False, repr=False
+    )
+    iter_versions: Callable[[str], Iterable[Properties | Marker]] = field(
+        default=lambda _logical_id: [ABSENT], compare=False, repr=False
     )
     acceptances_error: str = ""
     acceptances_uri: str = ""

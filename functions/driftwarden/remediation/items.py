@@ -22,6 +22,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.deleted_resources import DeletionChecker
 from driftwarden.remediation.dependents import Dependent
 from driftwarden.remediation.digest import compute_values_digest
+from driftwarden.remediation.imported import find_import_refusal
 from driftwarden.remediation.plan_models import (
     DependentChange,
     PlanItem,
@@ -79,6 +80,14 @@ class ItemBuilder:
             if not self._only.names(other.logical_id, ()) and self.deletions.is_deleted(other.logical_id):
                 return f"it needs {other.logical_id}, which was deleted; select both, or restore that first"
         return ""
+
+    def find_undeployed_grant(self, difference: Difference) -> str:
+        """Return a refusal if a write grants access that only an import declared, or ""."""
+        record = self._result.record
+        grants = not difference.path or classify_update(
+            record, difference.path, difference.live, difference.expected
+        )
+        return find_import_refusal(self._scanner, record, difference) if grants else ""
 
     def build_refused(self, differences: Iterable[Difference]) -> tuple[PlannedChange, ...]:
         """Build the items for differences that are not reverted."""

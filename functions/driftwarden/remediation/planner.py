@@ -203,6 +203,7 @@ def _find_blocker(
     reason = find_removal_blocker(result, scanner.state) if is_lossy else ""
     reason = reason or find_snapshot_refusal(result, scanner, difference)
     reason = reason or builder.deletions.find_refusal(result.record, difference) or builder.find_unattached()
+    reason = reason or builder.find_undeployed_grant(difference)
     return (RefusalKind.REFUSED, reason) if reason else None
 
 

@@ -240,7 +240,8 @@ class _RemovalPlanner:
             return RemovalMethod(cannot=OTHER_OWNER_REASON.format(difference.owner_stack))
         target = difference if has_replacement(difference) else replace(difference, expected=ABSENT)
         reason = self.blocker or find_snapshot_refusal(self.result, self.scanner, target)
-        if reason := reason or builder.deletions.find_refusal(self.record, target):
+        reason = reason or builder.deletions.find_refusal(self.record, target)
+        if reason := reason or builder.find_undeployed_grant(target):
             return RemovalMethod(cannot=reason)
         try:
             if difference.kind is Kind.ADDITION and self.result.children:

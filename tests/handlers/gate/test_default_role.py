@@ -18,7 +18,7 @@ from tests.cloudformation.conftest import STUBS, TRUST
 from tests.handlers.gate.conftest import get_id, open_request
 from tests.handlers.gate.test_printed_inputs import get_last_email
 from tests.support.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
-from tests.support.cloudformation import FakeCloudFormation
+from tests.support.cloudformation import FakeCloudFormation, History
 from tests.support.step_functions import ACCOUNT
 
 SECRET = "Blue7-Harbor-Quartz-91"
@@ -492,3 +492,20 @@ def test_planner_refuses_indirect_uses_of_an_administrative_role(cloud: Cloud, k
     cloud.cfn.deploy("Shop", {"It": resource})
     plan = cloud.gate.plan()
     assert (plan["outcome"], f"administrative role {name}" in plan["why"]) == ("nothingRevertible", True)
+
+
+def test_planner_and_executor_each_check_that_an_imported_grant_was_deployed(cloud: Cloud) -> None:
+    gate, (kind, name, plain) = cloud.gate, cloud.role
+    claim = plain | {"Policies": [{"PolicyName": "all", "PolicyDocument": allow("*", Resource="*")}]}
+    history = History(cloud.cfn.deploy("Shop", {"It": (kind, name, claim)})).adopt(claim)
+    ids = pick(cloud.scan(), "Policies")
+    refused = gate.plan(findings=ids)
+    assert (refused["outcome"], "to apply it, deploy" in refused["why"]) == ("nothingRevertible", True)
+    history.update(plain).update(claim)
+    plan = open_request(gate, findings=ids)
+    gate.decide(plan)
+    history.adopt(claim)
+    gate.execute(plan)
+    (result,) = gate.list_documents("results")
+    assert "CloudFormation imported It" in result["reason"]
+    assert cloud.iam.list_role_policies(RoleName=name)["PolicyNames"] == []

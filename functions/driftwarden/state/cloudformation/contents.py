@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import threading
+from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
 import orjson
 
 from driftwarden.core.errors import StateError
+from driftwarden.core.model import Marker, Properties
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.api import Item, StackApi
 from driftwarden.state.cloudformation.description import is_stable_status
+from driftwarden.state.cloudformation.history import ResourceHistory
 from driftwarden.state.template.parser import Template, parse_template
 
 _MAX_EVENTS: Final = 2_000
@@ -29,6 +32,7 @@ class StackContents:
         self._resources: dict[str, Item] | None = None
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
         self._events_error = ""
+        self._history: ResourceHistory | None = None
         self._deployed: dict[tuple[str, str], str] = {}
 
     def get_template(self) -> Template:
@@ -56,6 +60,12 @@ class StackContents:
             and row.get("PhysicalResourceId")
             and row["ResourceStatus"] != "DELETE_COMPLETE"
         }
+
+    def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
+        """Implement `StackState.iter_versions`."""
+        with self._lock:
+            self._history = self._history or ResourceHistory(self._api, self._arn, self.list_resources())
+        return self._history.iter_versions(logical_id)
 
     def find_deployed_properties(self, logical_id: str) -> Item | None:
         """Return the `ResourceProperties` of the last completed event for the current physical id.

@@ -201,6 +201,7 @@ class CloudFormationSource(StackSource):
             ),
             parent=None if stack is root else replace(ref, name=ref.lineage[1]),
             warnings=stack.warnings,
+            iter_versions=lambda name: self.get_catalog(ref.region).get_contents(stack).iter_versions(name),
             tags=stack.tags,
             is_own=any(member.is_own for member in lineage),
             is_stable=all(member.is_stable for member in lineage),

@@ -1,0 +1,100 @@
+"""Keep a revert from granting access that only an import declared.
+
+An import records a template without applying it, so it needs no right to change the resource. Source:
+https://docs.aws.amazon.com/AWSCloudFormation/latest/UserGuide/resource-import.html
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import get_element
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.resources.schema import get_schema
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.scan.resource import ResourceScanner
+from driftwarden.secrets import MASK
+from driftwarden.secrets.placeholders import REFERENCE_PREFIX
+
+_REFUSAL: Final = (
+    "this would grant access that may never have been deployed: {}; to apply it, deploy a change to it"
+)
+
+
+def find_import_refusal(scanner: ResourceScanner, record: ResourceState, grant: Difference) -> str:
+    """Return why a write that grants access may restore something that was never deployed, or "".
+
+    That is so unless CloudFormation created the resource, or an update after its import changed the value.
+    """
+    for source, path in _iter_origins(scanner, record, grant):
+        try:
+            if not _was_deployed(scanner, source, path, grant.live):
+                return _REFUSAL.format(
+                    f"CloudFormation imported {source.logical_id}, and its events show no later update of "
+                    f"this value of {path[0]}"
+                )
+        except StateError as error:
+            return _REFUSAL.format(f"{source.logical_id} may have been imported ({error})")
+    return ""
+
+
+def _iter_origins(
+    scanner: ResourceScanner, record: ResourceState, grant: Difference
+) -> Iterator[tuple[ResourceState, Path]]:
+    """Yield the declarations from which the written value comes."""
+    if grant.path:
+        yield record, grant.path
+    else:
+        # An import confirms the identifier of a deleted attachment, and nothing else.
+        schema = get_schema(record.resource_type)
+        names = sorted(record.properties.keys() - {*(schema.identifier if schema else ())})
+        yield from ((record, (name,)) for name in names or record.properties)
+    # `Fn::GetAtt` can resolve to a declared property of another resource, such as a VPC's `CidrBlock`.
+    added = {*iter_strings(grant.expected)} - {*iter_strings(grant.live)}
+    for other in filter(None, map(scanner.state.records.get, record.dependencies)):
+        for name, value in other.properties.items():
+            if isinstance(value, str) and value in added and value not in other.physical_id:
+                yield other, (name,)
+
+
+def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, live: Any) -> bool:
+    latest: Properties | None = None
+    pending: list[Any] = []
+    for index, version in enumerate(scanner.state.iter_versions(record.logical_id)):
+        if version is ABSENT:
+            return True
+        if not isinstance(version, Mapping) or _is_masked(version.get(str(path[0]))):
+            continue
+        # An update of a list, such as a policy's `Roles`, can send only the elements that changed.
+        elements = list_or_empty(get_element(record.resource_type, version, path))
+        if index == 0:
+            latest, pending = version, [item for item in elements if item not in list_or_empty(live)]
+        elif latest is not None and _is_changed(scanner, record, path, version, latest):
+            pending = [item for item in pending if item in elements]
+            if not pending:
+                return True
+    return False
+
+
+def _is_changed(
+    scanner: ResourceScanner, record: ResourceState, path: Path, before: Properties, after: Properties
+) -> bool:
+    """Return whether the value at a path differs in more than its description or its spelling."""
+    values = (get_element(record.resource_type, side, path) for side in (before, after))
+    old, new = ({**value, "Description": ""} if isinstance(value, Mapping) else value for value in values)
+    if old == new or ABSENT in (old, new):
+        return bool(old != new)
+    name = str(path[0])
+    differ = ResourceDiffer.from_record(replace(record, observed=before), before, scanner.context)
+    return bool(differ.diff_property(name, before[name], after[name]))
+
+
+def _is_masked(value: Any) -> bool:
+    """Return whether an event hides a part of a value, which may then equal any other."""
+    return any(MASK in text or REFERENCE_PREFIX in text for text in iter_strings(value))

@@ -1,0 +1,88 @@
+"""The earlier versions of a stack's resources, from its events. `docs/cloudformation.md` has the sources."""
+
+from __future__ import annotations
+
+import threading
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from itertools import count, islice
+from typing import Final
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import ABSENT, UNKNOWN, Marker, Properties
+from driftwarden.state.cloudformation.api import Item, StackApi
+
+_MAX_EVENTS: Final = 20_000
+_REPLACEMENT: Final = "Requested update requires the creation of a new physical resource"
+_TAGGING: Final = "Apply stack-level tags to imported resource"
+"""The reason of the update that ends each import. It leaves the status UPDATE_COMPLETE."""
+
+
+class ResourceHistory:
+    """Thread-safe. Reads the events once, and only as far back as needed. It can hold secrets."""
+
+    def __init__(self, api: StackApi, arn: str, rows: Mapping[str, Item]) -> None:
+        self._arn = arn
+        self._rows = rows
+        self._lock = threading.Lock()
+        self._events = islice(api.iter_events(arn), _MAX_EVENTS)
+        self._error = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
+        self._is_rolled_back = False
+        self._versions: defaultdict[str, list[str | Marker | None]] = defaultdict(list)
+        """The `ResourceProperties` by logical id, with ABSENT for a creation and None for an import."""
+
+    def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
+        """Implement `StackState.iter_versions`. A resource that was never updated needs no request."""
+        if self._rows[logical_id]["ResourceStatus"] == "CREATE_COMPLETE":
+            yield ABSENT
+            return
+        for index in count():
+            version = self._get_version(logical_id, index)
+            if not isinstance(version, str):
+                if version is ABSENT:
+                    yield ABSENT
+                return
+            properties = try_parse_json(version)
+            yield properties if isinstance(properties, Mapping) else UNKNOWN
+
+    def _get_version(self, logical_id: str, index: int) -> str | Marker | None:
+        with self._lock:
+            versions = self._versions[logical_id]
+            try:
+                while len(versions) <= index and (event := next(self._events, None)):
+                    self._add(event)
+            except StateError as error:
+                self._error = str(error).rstrip(".")
+            if len(versions) <= index:
+                raise StateError(self._error)
+            return versions[index]
+
+    def _add_stack_event(self, status: str, reason: str) -> None:
+        # The events are newest first, so an operation's outcome precedes those of its resources.
+        if "ROLLBACK" in status or status.endswith("_COMPLETE"):
+            self._is_rolled_back = "ROLLBACK" in status
+        elif status == "REVIEW_IN_PROGRESS" or (status, reason) == ("CREATE_IN_PROGRESS", "User Initiated"):
+            # The stack starts here, so a deployed resource without an import was created.
+            for versions in filter(None, self._versions.values()):
+                versions.append(ABSENT)
+
+    def _add(self, event: Item) -> None:
+        name, physical_id = event.get("LogicalResourceId", ""), event.get("PhysicalResourceId")
+        status, reason = event.get("ResourceStatus", ""), event.get("ResourceStatusReason", "")
+        versions, properties = self._versions[name], event.get("ResourceProperties", "")
+        is_current = physical_id == self._rows.get(name, {}).get("PhysicalResourceId")
+        if physical_id == self._arn:
+            self._add_stack_event(status, reason)
+        elif status == "IMPORT_COMPLETE":
+            versions += [properties, None]
+        elif reason.startswith(_TAGGING):
+            versions.append(None)
+        elif status == "CREATE_COMPLETE":
+            versions.append(ABSENT)
+        elif self._is_rolled_back:
+            return  # A rollback can skip a resource, and still report UPDATE_COMPLETE.
+        elif status == "UPDATE_COMPLETE":
+            versions.append(properties)
+        elif reason.startswith(_REPLACEMENT) and not is_current:
+            versions.append(ABSENT)
