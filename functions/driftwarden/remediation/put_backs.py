@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Final
 
 from driftwarden.compare.children import find_missing_children
 from driftwarden.compare.context import ComparisonContext
@@ -26,17 +27,26 @@ from driftwarden.resources.spec.tags import is_tag_property
 _AWS_GRANT: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
 
 
-class _Change(NamedTuple):
+@dataclass(frozen=True)
+class _Change:
     record: ResourceState
     path: Path
     before: Any
     after: Any
 
     @property
+    def key(self) -> tuple[str, Path]:
+        return self.record.logical_id, self.path
+
+    @property
     def name(self) -> str:
         return str(self.path[0]) if self.path else ""
 
-    @property
+    @cached_property
+    def restored(self) -> set[str]:
+        return _list_effects(self.after, self.before)
+
+    @cached_property
     def is_attachment(self) -> bool:
         """Whether it changes what the resource gives to another one, and not only a setting."""
         prop = get_property(self.record.resource_type, self.path[:1])
@@ -58,16 +68,10 @@ class PutBackTracker:
             for name, item in items
             if (record := context.siblings.get(name))
         ]
-        rated = [(c, _list_effects(c.after, c.before)) for c in changes if not is_tag_property(c.name)]
-        put_backs = [(change, effects) for change, effects in rated if effects]
+        changes = [change for change in changes if not is_tag_property(change.name)]
+        put_backs = [change for change in changes if change.restored]
         self.dependencies = {
-            (removal.record.logical_id, removal.path): [
-                (other.record.logical_id, other.path)
-                for other, effects in put_backs
-                if effects & _list_effects(removal.before, removal.after) and self._replaces(removal, other)
-            ]
-            for removal, restored in rated
-            if not restored
+            change.key: self._find_replaced(change, put_backs) for change in changes if not change.restored
         }
 
     def record(self, logical_id: str, status: RevertStatus, remaining: Collection[Path]) -> None:
@@ -90,16 +94,21 @@ class PutBackTracker:
             and (failed := [format_path((key[0], *key[1])) for key in put_backs if key in self._failed])
         }
 
-    def _replaces(self, removal: _Change, put_back: _Change) -> bool:
-        owner = put_back.record
-        # For example, a route uses an added authorizer until the route is reverted.
-        is_used = len(removal.path) > 1 and str(removal.path[1]) in iter_strings(put_back.before)
-        return (is_used and any(refers_to(v, removal.record) for v in owner.properties.values())) or any(
-            put_back.name in names
-            if owner.logical_id == parent.logical_id
-            else put_back.is_attachment and self._adds_to(owner, parent, names)
-            for parent, names in self._iter_lists(removal)
-        )
+    def _find_replaced(self, removal: _Change, put_backs: list[_Change]) -> list[tuple[str, Path]]:
+        removed = _list_effects(removal.before, removal.after)
+        candidates = [change for change in put_backs if change.restored & removed]
+        lists = [*self._iter_lists(removal)] if candidates else []
+        return [
+            change.key
+            for change in candidates
+            if _uses(change, removal)
+            or any(
+                change.name in names
+                if change.record is parent
+                else change.is_attachment and self._adds_to(change.record, parent, names)
+                for parent, names in lists
+            )
+        ]
 
     def _iter_lists(self, removal: _Change) -> Iterator[tuple[ResourceState, Collection[str]]]:
         """Yield the lists that lose something, by resource. A policy's principals lose its statements."""
@@ -120,6 +129,12 @@ class PutBackTracker:
             or any(refers_to(value, sibling) for value in list_or_empty(parent.properties.get(name)))
             for name in names
         )
+
+
+def _uses(change: _Change, removal: _Change) -> bool:
+    """Return whether a live value names the removed child, as a route names an added authorizer."""
+    is_named = len(removal.path) > 1 and str(removal.path[1]) in iter_strings(change.before)
+    return is_named and any(refers_to(value, removal.record) for value in change.record.properties.values())
 
 
 def _list_alternatives(record: ResourceState) -> tuple[tuple[str, ...], ...]:

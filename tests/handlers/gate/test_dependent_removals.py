@@ -215,6 +215,26 @@ def test_added_route_is_removed_after_the_deleted_one_is_put_back(
     assert [item["DestinationCidrBlock"] for item in routes if item.get("GatewayId") == gateway] == [left]
 
 
+def test_added_authorizer_stays_while_a_route_uses_it(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
+    client = boto3.client("apigatewayv2")
+    api = client.create_api(Name="shop", ProtocolType="HTTP")["ApiId"]
+    common = {"ApiId": api, "AuthorizerType": "REQUEST", "IdentitySource": ["$request.header.Key"]}
+    added = client.create_authorizer(Name="fix", AuthorizerPayloadFormatVersion="2.0", **common)[
+        "AuthorizerId"
+    ]
+    route = {"ApiId": api, "RouteKey": "GET /", "AuthorizationType": "CUSTOM"}
+    route_id = client.create_route(**route, AuthorizerId=added)["RouteId"]
+    stack.declare("Api", "ApiGatewayV2::Api", api, Name="shop", ProtocolType="HTTP")
+    stack.declare("Route", "ApiGatewayV2::Route", route_id, **route, AuthorizerId="abc123")
+    # moto does not implement this listing.
+    responses = {"GetAuthorizers": {"Items": [{"AuthorizerId": added, "Name": "fix"}]}}
+    handle = stack.gate.states.handle_request
+    monkeypatch.setattr(
+        stack.gate.states, "handle_request", lambda name, params: responses.get(name) or handle(name, params)
+    )
+    assert "may replace Route.AuthorizerId" in stack.revert("UpdateRoute")
+
+
 class TestUnrelatedFailure:
     def test_added_policy_is_removed_if_a_setting_is_not_reverted(self, stack: Stack) -> None:
         stack.add_role("Role", {"intruder": FIX}, MaxSessionDuration=7200)
