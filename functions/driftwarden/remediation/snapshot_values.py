@@ -22,7 +22,7 @@ from driftwarden.compare.elements import (
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.stack_tags import add_stack_tags
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.findings import Kind, Source, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.keyed_lists import get_element_name
@@ -90,7 +90,9 @@ def find_snapshot_refusal(
         return ""
     own = [item for item in result.without_snapshot or () if overlaps(item.path, [difference.path])]
     is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in own)
-    is_foreign = any(item.suppression and item.revertible for item in own)
+    is_foreign = any(
+        item.suppression and item.suppression.kind is not SuppressionKind.ACCEPTANCE for item in own
+    )
     accepted = [item.value for item in result.record.acceptances if item.path == difference.path]
     known = (find_initial_value(result, difference.path), *(item for item in accepted if not is_hashed(item)))
     claim = replace(difference, expected=ABSENT) if difference.expected in known else difference
@@ -108,7 +110,9 @@ def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner,
     record, live, name = result.record, result.live or {}, str(item.path[0])
     prop = get_root_context(record.resource_type).get_child(name)
     # The scanned record adds what the template implies, but has accepted values in place of declared ones.
-    properties = {**record.properties, **scanner.state.records[record.logical_id].properties}
+    accepted = {acceptance.path for acceptance in record.acceptances}
+    implied = {key: value for key, value in record.properties.items() if (key,) not in accepted}
+    properties = {**implied, **scanner.state.records[record.logical_id].properties}
     record = replace(record, properties=properties, observed=None)
     tags = [(name, key) for key in record.stack_tags if prop.is_resource_tags]
     record = replace(record, properties=add_stack_tags(record, tags))

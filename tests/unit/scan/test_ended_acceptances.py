@@ -24,7 +24,7 @@ class Case(NamedTuple):
 
 
 def rules(*ports: int, **fields: str) -> dict[str, Any]:
-    rule = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0", "Description": "web"}
+    rule: dict[str, Any] = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0", "Description": "web"}
     items = [rule | {"FromPort": port, "ToPort": port} for port in ports]
     return {"SecurityGroupIngress": [*items[:-1], *(item | fields for item in items[-1:])]}
 
