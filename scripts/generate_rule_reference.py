@@ -59,6 +59,7 @@ _CODED_RULES: Final = {
         "A Deny or a session policy is removed or narrowed. Medium if a deleted policy only allowed access",
     ),
     "A-ESC": (_IDENTITY, "A known escalation path is new. Critical if it applies to all resources"),
+    "A-LEAK": (_IDENTITY, "An `AWSCompromisedKeyQuarantine` policy is attached"),
     "A-LOCKOUT": (_RESOURCE, "An unconditional Deny of all actions for all principals is added"),
     "A-MEMBER": (_ANY, "As `A-ACCOUNT`, but the account is in the organization and is only a destination"),
     "A-NARROW": ("All policies", "A grant is removed or narrowed, or a Deny or a session policy is added"),

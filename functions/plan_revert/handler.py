@@ -17,7 +17,7 @@ from driftwarden.remediation.approval.review import build_review
 from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
 from driftwarden.remediation.approval.scope import limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.approval.stack_settings import RevertibleStack
-from driftwarden.remediation.plan_models import PlanContent, PlanScope
+from driftwarden.remediation.plan_models import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.remaining import list_remaining_drift
 from driftwarden.secrets import LiveResolver
 from plan_revert.runs import find_next_run
@@ -69,7 +69,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     if isinstance(request, FindingsRequest):
         scope = resolve_findings(request.findings, scan)
     else:
-        scope = PlanScope(removals=request.removals)
+        construct = request.model_dump(include={"construct_path"}, exclude_defaults=True)
+        scope = PlanScope(removals=request.removals, **construct)
     unlimited = stack.create_plan(limit_scan(scan, scope))
     content = limit_plan(unlimited, scope)
     if ended_at := environment.audit_store.get_ended_findings(content).latest:
@@ -138,7 +139,13 @@ def _explain_empty_plan(
         reasons = [shorten(text, _MAX_REASON_LENGTH) for text in blockers[:_MAX_LISTED]]
         more = len(blockers) - len(reasons)
         explanation = "; ".join([*reasons, f"and {more} more"] if more else reasons) + advice
-        return {"outcome": "nothingRevertible", "why": f"None of the drift can be reverted: {explanation}"}
+        is_left_out = {item.kind for item in content.refused} == {RefusalKind.LEFT_ALONE}
+        verdict = (
+            "Every finding was left out, so no approval was requested"
+            if is_left_out
+            else "None of the drift can be reverted"
+        )
+        return {"outcome": "nothingRevertible", "why": f"{verdict}: {explanation}"}
     if nested:
         return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
     if stack.is_empty():

@@ -104,7 +104,7 @@ class FindingsRequest(_Request):
 
 
 class RevertRequest(_Request):
-    """Input of the `revert` state machine for a whole stack.
+    """Input of the `revert` state machine for a whole stack, or for one construct in it.
 
     `account` and `source` are needed if the name is ambiguous.
     """
@@ -114,6 +114,7 @@ class RevertRequest(_Request):
     source: SourceKind | None = None
     account: str = Field(default="", pattern=r"^(\d{12})?$")
     removals: StrictBool = False
+    construct_path: str = Field(default="", max_length=1024)
 
 
 class DecisionReference(GateEvent):

@@ -57,7 +57,8 @@ def revert() -> None:
 def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, ...], **options: Any) -> int:
     """Request a revert of findings, or of a whole stack. Nothing changes until it is approved.
 
-    A construct path in place of STACK selects the open findings in that construct.
+    A construct path in place of STACK limits the request to that construct. A write that may reopen access or
+    lose data is left out, unless you name its finding's id.
     """
     from driftwarden.cli.commands.revert_targets import build_selection
     from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH
@@ -74,7 +75,7 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
     else:
         resources = format_count(response["resources"], "resource")
         counts = f"{resources} to revert, {response['removals']} with values to remove"
-        lines.append(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} refused).")
+        lines.append(f"Plan {plan_id} is awaiting approval ({counts}, {response['refused']} left out).")
     return _print_result(out, response, *lines, f"Review it: {_format_show_command(plan_id, options)}")
 
 

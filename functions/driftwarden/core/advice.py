@@ -18,6 +18,10 @@ RESTORE_BY_HAND: Final = "restore the value in the AWS console or CLI"
 DEPLOY_CHANGE: Final = "change a property of this resource in the template, then deploy"
 RESTORE_STATE: Final = "restore an earlier S3 version of state.json"
 CHECK_DECLARATION: Final = f"check the template or, for a cdkd stack, {RESTORE_STATE}"
+REPLACE_LEAKED_KEY: Final = (
+    "An access key has leaked. Keep AWS's quarantine policy attached, deactivate the key, review its use in "
+    "CloudTrail, and follow the AWS Support case"
+)
 DRIFT_AWARE_CHANGE_SET: Final = (
     "A change set with `--deployment-mode REVERT_DRIFT` may also recreate it, but acts on the whole stack: "
     "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"

@@ -6,6 +6,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+LEAKED_KEY_RULE: Final = "A-LEAK"
+"""The rule for AWS's quarantine policy. Its findings are never reverted."""
+
 
 class SeverityLevel(StrEnum):
     """The severity of a finding.
@@ -48,6 +51,11 @@ class Severity:
     controls: tuple[str, ...] = ()
     built_in_level: SeverityLevel | None = None
     """The level before a user's rule overrode it."""
+
+    @property
+    def is_leaked_key(self) -> bool:
+        """Whether the finding is AWS's quarantine policy."""
+        return self.rule == LEAKED_KEY_RULE
 
     @property
     def highest_level(self) -> SeverityLevel:

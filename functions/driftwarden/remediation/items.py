@@ -8,11 +8,12 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.severity.classify import StackClassifier
+from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, iter_concerns
 from driftwarden.compare.severity.leaf_changes import split_change
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json, shorten
 from driftwarden.core.ignored_values import keep_ignored
@@ -32,7 +33,12 @@ from driftwarden.remediation.plan_models import (
     RemovalMethod,
     sort_by_severity,
 )
-from driftwarden.remediation.safeguards import Safeguard, SafeguardFinder, loses_masked_value
+from driftwarden.remediation.safeguards import (
+    Safeguard,
+    SafeguardFinder,
+    loses_masked_value,
+    restores_masked_value,
+)
 from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.target_values import has_replacement
 from driftwarden.resources.registry import find_recreation, get_declaration
@@ -99,7 +105,10 @@ class ItemBuilder:
     ) -> PlannedChange:
         """Build the item for a revert. `written` is the new value of its top-level property."""
         finding = self._result.redact(difference)
-        fields = self._describe(finding, self._assess(difference, written, dependents, removal=False))
+        safeguards = self._assess(difference, written, dependents, removal=False)
+        fields = self._describe(finding, safeguards) | self._describe_concern(
+            difference, safeguards, dependents
+        )
         fields |= self._describe_dependents(dependents)
         fields |= self._describe_follow_ups(difference)
         fields |= self._rate_snapshot_value(difference, fields, removal=False)
@@ -117,12 +126,13 @@ class ItemBuilder:
         is_replaced = has_replacement(difference) and not method.cannot
         finding = self._result.redact(difference)
         removed = difference if is_replaced else replace(difference, expected=ABSENT)
-        safeguard = (
-            None if method.cannot else self._assess(removed, removed.expected, dependents, removal=True)
+        safeguards = (
+            [] if method.cannot else self._assess(removed, removed.expected, dependents, removal=True)
         )
-        warnings = tuple(text for text in method.warnings if not safeguard or text != safeguard.consequence)
-        fields = self._describe(finding, safeguard) | self._describe_dependents(dependents)
+        warnings = tuple(text for text in method.warnings if all(text != s.consequence for s in safeguards))
+        fields = self._describe(finding, safeguards) | self._describe_dependents(dependents)
         if not method.cannot:
+            fields |= self._describe_concern(removed, safeguards, dependents)
             fields |= self._describe_follow_ups(difference)
             fields |= self._rate_snapshot_value(removed, fields, removal=True)
         removal = PlannedRemoval.from_finding(
@@ -186,7 +196,7 @@ class ItemBuilder:
 
     def _assess(
         self, difference: Difference, written: Any, dependents: Sequence[Dependent], *, removal: bool
-    ) -> Safeguard | None:
+    ) -> list[Safeguard]:
         record, path = self._result.record, format_path(difference.printed_path)
         own = (
             [difference]
@@ -207,12 +217,41 @@ class ItemBuilder:
             PlanRisk(logical_id=record.logical_id, path=path, removal=removal, severity=level, reason=reason)
             for level, reason in rated
         )
-        return next((safeguard for safeguard in safeguards if safeguard.reason), None)
+        return [safeguard for safeguard in safeguards if safeguard.reason]
 
-    def _describe(self, finding: Finding, safeguard: Safeguard | None = None) -> dict[str, Any]:
+    def _describe_concern(
+        self, difference: Difference, safeguards: Sequence[Safeguard], dependents: Sequence[Dependent]
+    ) -> dict[str, Any]:
+        concerns = [Concern(item.reason, item.reopens_access) for item in safeguards]
+        for change in (difference, *(_to_difference(d) for d in dependents if d.value is not UNKNOWN)):
+            concerns += self._iter_concerns(change) if change.path else ()
+        first = max(concerns, key=lambda concern: concern.reopens_access, default=None)
+        return {"concern": first.reason, "reopens_access": first.reopens_access} if first else {}
+
+    def _iter_concerns(self, difference: Difference) -> Iterator[Concern]:
+        result = self._result
+        if restores_masked_value(result, difference):
+            yield Concern("it restores a credential", reopens_access=True)
+        is_lost = loses_masked_value(result, difference, difference.expected)
+        if is_lost or self._safeguards.list_data_losses(difference):
+            yield Concern("it loses data")
+        if difference.severity and difference.severity.rule == "C-TAGABAC":
+            yield Concern(difference.severity.reason)
+        if difference.kind is Kind.ADDITION and not extract_statements(difference.live):
+            if difference.path[0] == "Members":
+                yield UNREAD_GROUP
+            # An added child that is rated high is a grant. Any other may be a limit or a schedule.
+            elif not (
+                difference.severity and difference.severity.highest_level.is_at_least(SeverityLevel.HIGH)
+            ):
+                yield UNKNOWN_EFFECT
+        else:
+            yield from iter_concerns(difference, result.record.resource_type, result.live or {})
+
+    def _describe(self, finding: Finding, safeguards: Sequence[Safeguard] = ()) -> dict[str, Any]:
         fields: dict[str, Any] = {"severity": finding.severity.level, "reason": finding.severity.reason}
-        if safeguard and not self._only.names(finding.logical_id, finding.path):
-            fields["safeguard"] = safeguard.reason
+        if safeguards and not self._only.names(finding.logical_id, finding.path):
+            fields["safeguard"] = safeguards[0].reason
         is_long = finding.live is not ABSENT and not fits_in_excerpt(finding.live)
         if is_long and finding.severity.level.is_at_least(SeverityLevel.HIGH):
             fields["details"] = _list_details(finding, self._account)

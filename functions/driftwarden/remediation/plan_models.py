@@ -94,7 +94,7 @@ class PlanItem(ExtensibleModel):
 
     `severity` and `reason` are those of its finding. `details` are the decisive parts of a value that is too
     long to show in full. `safeguard` says why the item is applied only if its own path is selected.
-    `dependents` are applied with the item.
+    `concern` says why a gate request for a stack leaves it out. `dependents` are applied with the item.
     `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
     """
 
@@ -103,6 +103,8 @@ class PlanItem(ExtensibleModel):
     reason: str = ""
     details: tuple[str, ...] = ()
     safeguard: str = ""
+    concern: str = ""
+    reopens_access: bool = False
     dependents: tuple[DependentChange, ...] = ()
     follow_ups: tuple[str, ...] = ()
     _masked_digest: str = PrivateAttr(default="")
@@ -302,10 +304,12 @@ class PlanScope(ExtensibleModel):
     Attributes:
         paths: The paths of the requested findings by logical id. Empty for the whole stack.
         removals: Whether a request for the whole stack includes its undeclared values.
+        construct_path: Limits such a request to the resources in one construct.
     """
 
     paths: dict[str, tuple[str, ...]] = Field(default={})
     removals: bool = False
+    construct_path: str = ""
 
 
 class PlanContent(ExtensibleModel):

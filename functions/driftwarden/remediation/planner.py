@@ -39,7 +39,7 @@ from driftwarden.remediation.plan_models import (
 )
 from driftwarden.remediation.put_backs import PutBackTracker
 from driftwarden.remediation.recreation import prepare_recreation
-from driftwarden.remediation.removal import OTHER_OWNER_REASON, find_removal_blocker, plan_removal
+from driftwarden.remediation.removal import find_removal_blocker, find_standing_refusal, plan_removal
 from driftwarden.remediation.risks import sort_risks
 from driftwarden.remediation.scope import is_removal, is_requested, list_written_paths
 from driftwarden.remediation.shared_resources import list_conflict_warnings
@@ -190,8 +190,8 @@ def _find_blocker(
     difference: Difference, result: ResourceScanResult, scanner: ResourceScanner, builder: ItemBuilder
 ) -> Blocker | None:
     """Return why a difference cannot be reverted, whatever the resource's type."""
-    if difference.owner_stack:
-        return RefusalKind.REFUSED, OTHER_OWNER_REASON.format(difference.owner_stack)
+    if reason := find_standing_refusal(difference):
+        return RefusalKind.REFUSED, reason
     if not difference.revertible:
         advice = (
             f" ({describe_earlier_value(result, difference)})" if difference.source is Source.SNAPSHOT else ""

@@ -15,7 +15,8 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.elements import find_collection, get_property, replace_element
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.compare.severity.values import parse_number
+from driftwarden.core.advice import REPLACE_LEAKED_KEY, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind
@@ -61,8 +62,6 @@ Source: the CloudWatch Logs, CloudTrail and Config user guides.
 """
 
 _UNKNOWN_ACCEPTANCES_REASON: Final = "the accepted values could not be loaded, and this may be one of them"
-
-OTHER_OWNER_REASON: Final = "stack {} declares it; revert that stack"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -179,6 +178,13 @@ def _subtract(value: Any, removed: Any) -> Any:
     }
 
 
+def find_standing_refusal(difference: Difference) -> str:
+    """Return why no revert of this stack undoes a difference, or ""."""
+    if difference.severity and difference.severity.is_leaked_key:
+        return REPLACE_LEAKED_KEY
+    return difference.owner_stack and f"stack {difference.owner_stack} declares it; revert that stack"
+
+
 def find_removal_blocker(result: ResourceScanResult, state: StackState) -> str:
     """Return why unusable stored objects prevent removals from a resource, or ""."""
     return _UNKNOWN_ACCEPTANCES_REASON if state.acceptances_error else result.removal_blocker
@@ -236,8 +242,8 @@ class _RemovalPlanner:
         return refused
 
     def _choose_method(self, difference: Difference, builder: ItemBuilder) -> RemovalMethod:
-        if difference.owner_stack:
-            return RemovalMethod(cannot=OTHER_OWNER_REASON.format(difference.owner_stack))
+        if reason := find_standing_refusal(difference):
+            return RemovalMethod(cannot=reason)
         target = difference if has_replacement(difference) else replace(difference, expected=ABSENT)
         reason = self.blocker or find_snapshot_refusal(self.result, self.scanner, target)
         reason = reason or builder.deletions.find_refusal(self.record, target)
@@ -260,8 +266,8 @@ class _RemovalPlanner:
     def _plan_replacement(self, target: Difference) -> RemovalMethod:
         edit = _ValueEdit(self.record.resource_type, target.path, target.expected)
         trial, run = self._simulate(edit)
-        if lost := list_data_losses(self.record, trial, self.live):
-            run = DryRun(blocker=(RefusalKind.REFUSED, f"it holds data: {lost[0]}"))
+        if reason := self._find_held_data(target, trial):
+            run = DryRun(blocker=(RefusalKind.REFUSED, reason))
         how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
         return self._register(target, edit, trial, run, how)
 
@@ -319,8 +325,8 @@ class _RemovalPlanner:
     def _find_refusal_reason(
         self, prop: PropertyContext, change: Difference, removed: Any, trial: DesiredProperties
     ) -> str:
-        if lost := list_data_losses(self.record, trial, self.live):
-            return f"it holds data: {lost[0]}"
+        if reason := self._find_held_data(change, trial):
+            return reason
         if is_unset(removed):
             return "AWS services wrote these tags"
         if isinstance(change.expected, list) and change.expected:
@@ -330,6 +336,11 @@ class _RemovalPlanner:
         if prop.create_only:
             return f"{format_path(change.printed_path)} can only be set when the resource is created"
         return ""
+
+    def _find_held_data(self, change: Difference, trial: DesiredProperties) -> str:
+        """Refuse to delete a store of data, such as an index. A retention period has a safeguard instead."""
+        lost = list_data_losses(self.record, trial, self.live)
+        return f"it holds data: {lost[0]}" if lost and parse_number(change.live) is None else ""
 
     def _iter_warnings(self, prop: PropertyContext, trial: DesiredProperties) -> Iterator[str]:
         warnings = list_warnings(self.record, trial, self.live)

@@ -22,6 +22,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel
 from driftwarden.core.property_paths import iter_strings, overlaps
 from driftwarden.remediation.deleted_resources import DeletionChecker
+from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.preconditions import list_data_losses
 from driftwarden.remediation.snapshot_values import is_from_snapshot, is_initial
 from driftwarden.resources.registry import find_recreation, get_declared_properties
 from driftwarden.resources.skipped import is_skipped
@@ -58,9 +60,12 @@ class Safeguard:
     reason: str
     level: SeverityLevel
     consequence: str
+    reopens_access: bool = False
 
 
-_DENIES: Final = Safeguard("it denies access", SeverityLevel.HIGH, "access that it blocks is possible again")
+_DENIES: Final = Safeguard(
+    "it denies access", SeverityLevel.HIGH, "access that it blocks is possible again", True
+)
 _REPLACES: Final = Safeguard(
     "it may replace a declared resource that is missing",
     SeverityLevel.HIGH,
@@ -83,6 +88,7 @@ _GRANT: Final = Safeguard(
     "its deletion may have been incident response",
     SeverityLevel.HIGH,
     "the access that it grants is possible again",
+    reopens_access=True,
 )
 _INITIAL: Final = Safeguard(
     "no snapshot has the earlier value",
@@ -120,6 +126,11 @@ class SafeguardFinder:
             found.append(
                 Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deployment may be undone")
             )
+        if difference.kind is Kind.UNDECLARED:
+            found += (
+                Safeguard("it loses data", SeverityLevel.HIGH, text)
+                for text in self.list_data_losses(difference)
+            )
         if is_initial(difference):
             # Blocking more, as Block Public Access does, is what a request for all removals is for.
             before, after = (
@@ -128,6 +139,14 @@ class SafeguardFinder:
             )
             found.append(replace(_INITIAL, reason="") if _loses(_DENIAL, after, before) else _INITIAL)
         return found
+
+    def list_data_losses(self, difference: Difference) -> tuple[str, ...]:
+        """Return the data that writing `difference.expected` deletes, according to the type's declaration."""
+        record, live, path = self._result.record, self._result.live or {}, difference.path
+        after = replace_element(record.resource_type, live, path, difference.expected) if path else {}
+        return list_data_losses(
+            record, DesiredProperties(values=after, drifted=frozenset(map(str, path[:1]))), live
+        )
 
     def _iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
         name = ".".join(map(str, difference.path))
@@ -228,6 +247,13 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
     return bool(
         {*iter_strings(difference.live)} - {"", *shown, *finding.path, *iter_strings(written), *referenced}
     )
+
+
+def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
+    """Return whether the revert writes a value that the plan masks and that AWS does not have."""
+    shown = {*iter_strings(result.redact(difference).expected)}
+    new = {*iter_strings(difference.expected)} - {*shown, *iter_strings(difference.live), *difference.path}
+    return bool(new) and any(MASK in text for text in shown)
 
 
 def _is_detached(difference: Difference) -> bool:

@@ -12,11 +12,12 @@ from driftwarden.core.formatting.lines import StyledLine, format_change_lines
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
-from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.accept import AcceptPlan
 from driftwarden.remediation.plan_models import (
     PlanContent,
     PlanItem,
+    PlannedChange,
     PlannedResource,
     RefusalKind,
     RefusedResource,
@@ -64,6 +65,15 @@ def render_revert_plan(
         f"{_format_resource_count(len(plan.resources))}",
         "title",
     )
+    reopening = [
+        f"    {name}:{item.path}".removesuffix(":") + f" ({item.concern})"
+        for name, item in plan.list_items()
+        if item.reopens_access
+        and item.is_selected(name, SELECT_ALL if isinstance(item, PlannedChange) else removals)
+    ]
+    if reopening:
+        yield StyledLine("  These writes REOPEN ACCESS, and may undo incident response:", "bad")
+    yield from (StyledLine(_escape(line), "bad") for line in reopening)
     for logical_id, warning in list_plan_warnings(plan, removals=removals is not None):
         yield StyledLine(f"  ! WARNING {_escape(logical_id)}: {_escape(warning)}", "warn")
     entries: list[PlannedResource | RemovableResource] = [*plan.resources, *plan.removals]

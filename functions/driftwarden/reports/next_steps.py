@@ -10,6 +10,7 @@ from typing import Final
 from driftwarden.core.advice import (
     DEFAULT_DEPLOYMENT,
     DRIFT_AWARE_CHANGE_SET,
+    REPLACE_LEAKED_KEY,
     SOURCE_ADVICE,
     format_cli_command,
 )
@@ -65,7 +66,9 @@ class StackCommands:
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept and explain a finding. `explain` has the full advice."""
-        if tool := find_managing_tool(self.ref):
+        if finding.severity.is_leaked_key:
+            yield NextStep(REPLACE_LEAKED_KEY)
+        elif tool := find_managing_tool(self.ref):
             yield NextStep(tool.note)
         elif not finding.revertible:
             yield NextStep("A revert cannot restore this. The details say how to recover it")
@@ -73,7 +76,7 @@ class StackCommands:
             yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
         else:
             yield NextStep("Revert", self.format_drift("--revert", "--only", finding.id))
-        if finding.path:
+        if finding.path and not finding.severity.is_leaked_key:
             yield NextStep("Accept", self.format_drift("--accept", "--only", finding.id))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
@@ -91,7 +94,9 @@ class StackCommands:
         if tool and changes and len(changes) == len(findings):  # The steps for a deletion have the note.
             yield NextStep(tool.note)
         for finding in changes[:MAX_ADVISED_FINDINGS]:
-            if tool:
+            if finding.severity.is_leaked_key:
+                yield NextStep(REPLACE_LEAKED_KEY)
+            elif tool:
                 location = format_location(finding)
                 yield NextStep(
                     f"To keep {shorten(location, _MAX_LOCATION_LENGTH)}",

@@ -66,7 +66,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         live=live,
         severity=baseline.redactor.redact_reason(difference.severity or _UNRATED),
         suppression=difference.suppression and baseline.redactor.redact_reason(difference.suppression),
-        revertible=difference.revertible,
+        revertible=difference.revertible and not (difference.severity or _UNRATED).is_leaked_key,
         since=difference.since,
         seen_as_drift=difference.seen_as_drift,
         awaits_deployment=difference.is_foreign.awaits_deployment,

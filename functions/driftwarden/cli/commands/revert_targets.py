@@ -9,9 +9,9 @@ from typing import Any
 from driftwarden.core.construct_paths import contains_construct, is_construct_path
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.findings import Kind
 from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.client import ApprovalClient
+from driftwarden.remediation.approval.notification_fields import build_stack_fields
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -21,7 +21,7 @@ from driftwarden.state.selection import search_stacks
 def build_selection(
     client: ApprovalClient, names: Sequence[str], options: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Return the findings or the stack to revert.
+    """Return the findings, the stack or the construct to revert.
 
     Raises:
         UsageError: The arguments conflict, or a construct path does not select findings of one stack.
@@ -52,29 +52,21 @@ def build_selection(
         and account in ("", stack.account)
         and region in (None, stack.region)
     ]
-    return {"findings": _find_open_findings(bucket, stacks, name, removals=removals)}
+    stack = _find_stack(bucket, stacks, name)
+    return build_stack_fields(stack) | {"constructPath": name, "removals": removals}
 
 
-def _find_open_findings(
-    bucket: ReportBucket, stacks: Sequence[StackId], path: str, *, removals: bool
-) -> list[str]:
+def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> StackId:
     """Use the scanners' histories, because a requester may have no access to the stack's template."""
 
-    def list_ids(stack: StackId) -> list[str]:
-        history = load_history(bucket, stack).history
-        return [
-            history.get_id(finding)
-            for finding in history.open_findings
-            if contains_construct(path, finding.construct_path)
-            and (removals or finding.kind not in (Kind.UNDECLARED, Kind.ADDITION))
-        ]
+    def list_findings(stack: StackId) -> list[object]:
+        findings = load_history(bucket, stack).history.open_findings
+        return [finding for finding in findings if contains_construct(path, finding.construct_path)]
 
-    found = search_stacks(stacks, path, list_ids)
+    found = search_stacks(stacks, path, list_findings)
     if not found:
-        raise UsageError(
-            f"The scanners have no open finding in {path}. Undeclared values need --remove-undeclared."
-        )
+        raise UsageError(f"The scanners have no open finding in {path}.")
     if len(found) > 1:
         choices = ", ".join(f"{stack.account}/{stack.name} ({stack.region})" for stack in found)
         raise UsageError(f"{path} has findings in several stacks. Request one at a time: {choices}.")
-    return next(iter(found.values()))
+    return next(iter(found))

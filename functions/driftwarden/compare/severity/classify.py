@@ -144,14 +144,14 @@ def classify_change(
     change = prepare_change(change, resource_type)
     severities = classify_access_change(change, resource_type, declared or {})
     if severities is None:
-        leaves = split_change(_fill_default(change, resource_type))
+        leaves = split_change(fill_default(change, resource_type))
         leaves += [
             replace(leaf, before=safe)
             for leaf in leaves
             for form, safe in _SAFEST.items()
             if is_masked(leaf.before) and re.fullmatch(form, str(leaf.after), re.DOTALL)
         ]
-        severities = [_classify_leaf(leaf, resource_type) for leaf in leaves]
+        severities = [classify_leaf(leaf, resource_type) for leaf in leaves]
         if TAGS_RULE.severity in severities and _get_tag_keys(change) & {key.lower() for key in access_tags}:
             severities.append(_ACCESS_TAG)
     worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
@@ -177,7 +177,7 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
     return replace(change, path=path, expected=to_plain_text(before), live=to_plain_text(after))
 
 
-def _fill_default(change: Difference, resource_type: str) -> Difference:
+def fill_default(change: Difference, resource_type: str) -> Difference:
     """Compare an undeclared setting with its default, so that turning off a default protection is seen."""
     if change.expected is not ABSENT or not change.path or isinstance(change.live, list):
         return change
@@ -237,7 +237,7 @@ def get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...
     return tuple(rule for rule in get_severity_rules(resource_type) if rule.matches_path(path))
 
 
-def _classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
+def classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
     """Return the highest matching severity, or else an inferred one. A stricter value is at most medium."""
     rules = get_rules_for_path(resource_type, leaf.path)
     severities = [rule.severity for rule in rules if rule.when(leaf.before, leaf.after)]

@@ -28,6 +28,7 @@ from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Path, Properties, Severity, SeverityLevel
+from driftwarden.core.severity import LEAKED_KEY_RULE
 
 _TRUST_POLICY: Final = "AssumeRolePolicyDocument"
 _OPEN_WITHOUT_POLICY: Final = frozenset(
@@ -50,6 +51,11 @@ _AUDIT_SERVICES: Final = frozenset(
 )
 _RESTRICTIVE_POLICY_NAME: Final = re.compile("deny|quarantine|guardrail|mfa", re.IGNORECASE)
 """A managed policy's statements are not read, so only its name can show that it restricts."""
+_QUARANTINE_POLICY: Final = re.compile(r":aws:policy/AWSCompromisedKeyQuarantine(?:V\d+)?$")
+"""AWS attaches these when it finds that credentials are exposed (AWS Managed Policy Reference)."""
+_LEAKED_KEY: Final = build_severity(
+    LEAKED_KEY_RULE, SeverityLevel.HIGH, "an access key has leaked: this is AWS's quarantine policy"
+)
 _USER_POLICY: Final = build_severity(
     "A-USERPOL", SeverityLevel.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
 )
@@ -172,7 +178,9 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
     severities = []
     for arn in live - recorded:
         name = arn.rsplit("/", 1)[-1]
-        if any(_includes_policy(wider, arn) for wider in detached):
+        if _QUARANTINE_POLICY.search(arn):
+            severities.append(_LEAKED_KEY)
+        elif any(_includes_policy(wider, arn) for wider in detached):
             severities.append(_NARROWER)
         elif name in _MANAGED_POLICY_RULES:
             severities.append(_MANAGED_POLICY_RULES[name])

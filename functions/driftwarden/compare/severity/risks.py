@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
@@ -30,14 +29,12 @@ def classify_update(record: ResourceState, path: Path, live: Any, desired: Any) 
     change = prepare_change(change, record.resource_type)
     severities = classify_access_change(change, record.resource_type, record.baseline)
     if severities is None:
-        severities = [
-            found for leaf in split_change(change) for found in _classify_leaf(leaf, record.resource_type)
-        ]
+        severities = [*filter(None, (rate_leaf(leaf, record.resource_type) for leaf in split_change(change)))]
     return [severity for severity in dict.fromkeys(severities) if severity.level is not SeverityLevel.LOW]
 
 
-def _classify_leaf(leaf: LeafChange, resource_type: str) -> Iterator[Severity]:
-    """Yield the leaf's highest severity, if it has one."""
+def rate_leaf(leaf: LeafChange, resource_type: str) -> Severity | None:
+    """Return the highest severity among the rules with a direction, if any matches."""
     severities = [
         rule.severity
         for rule in get_rules_for_path(resource_type, leaf.path)
@@ -45,5 +42,4 @@ def _classify_leaf(leaf: LeafChange, resource_type: str) -> Iterator[Severity]:
     ]
     if shortens_retention(leaf):
         severities.append(SHORTER_RETENTION)
-    if severities:
-        yield min(severities, key=lambda severity: severity.level.rank)
+    return min(severities, key=lambda severity: severity.level.rank, default=None)

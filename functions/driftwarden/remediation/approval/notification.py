@@ -113,6 +113,8 @@ def build_approval_notification(
     count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
     summary = f"{count} still to approve" if is_reminder else f"{count} to approve"
     header = _build_request_header(approval, plan, links)
+    if any(item.reopens_access for _, item in plan.plan.list_items()):
+        summary, header["reopensAccess"] = f"REOPENS ACCESS, {summary}", True
     header["kind"] = "approvalReminder" if is_reminder else "approvalRequested"
     lists = build_plan_entries(plan.plan, editors)
     warnings = lists.pop("warnings")
@@ -146,6 +148,8 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     if remaining:
         level = remaining[0].severity
         summary += f", {len(remaining):,} still drifted"
+        if outcome.ending is RunStatus.REVERTED and "removals" in (outcome.scope or {}):
+            summary = f"{format_count(len(remaining), 'finding')} left out, the rest reverted"
     if nested := verification.nested_stacks if verification else []:
         summary += f", {len(nested):,} nested stack(s) not reverted"
     if steps := outcome.follow_ups:

@@ -70,6 +70,7 @@ def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> 
         "severity": item.severity and item.severity.value,
         # A snapshot value's reason may rate the write instead, and is then among the warnings.
         "drift": "" if item.reason.startswith(SNAPSHOT_LABEL) else shorten(item.reason, MAX_TEXT_LENGTH),
+        "reopensAccess": item.concern if item.reopens_access else "",
         "editedBy": shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH),
         "how": shorten(item.how, MAX_NAME_LENGTH) if isinstance(item, PlannedRemoval) else "",
         "details": shorten("; ".join(item.details), _MAX_DETAIL_LENGTH),

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.change_summary import format_change_summary
 from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.remediation.approval.notification_fields import build_nested_input
@@ -56,7 +57,8 @@ def format_scope(scope: dict[str, Any]) -> str:
     """Format what was requested, such as `2 findings`."""
     if "findings" in scope:
         return format_count(len(scope["findings"]), "finding")
-    return f"all drift, {'with' if scope['removals'] else 'without'} removals"
+    construct = f" in {escape_controls(scope['constructPath'])}" if "constructPath" in scope else ""
+    return f"all drift{construct}, {'with' if scope['removals'] else 'without'} removals"
 
 
 def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[str]:
@@ -156,7 +158,8 @@ def _get_stack(fields: dict[str, Any]) -> StackId:
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
     actor, approvals = payload["requestedBy"], payload["decide"]["approvals"]
     place = f"{payload['region']}, account {payload['account'] or 'unknown'}"
-    yield f"Revert in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"
+    title = "REOPENS ACCESS. Revert" if payload.get("reopensAccess") else "Revert"
+    yield f"{title} in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"
     yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated; see CloudTrail'}"
     yield f"Reason: {payload['reason'] or '(none given)'}"
     yield f"Needs {format_count(approvals, 'approval')} by {payload['expiresAt']}."
@@ -172,6 +175,8 @@ def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
         yield f"      Ends {rating}finding {item['id']}" + (
             f". Until then: {item['drift']}" if "drift" in item else ""
         )
+        if "reopensAccess" in item:
+            yield f"      REOPENS ACCESS: {item['reopensAccess']}"
         if "editedBy" in item:
             yield f"      According to the scanner, edited by {item['editedBy']}"
         if notes := [item[name] for name in ("details", "dependents") if name in item]:
@@ -192,7 +197,9 @@ def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
 
 
 def _render_status(payload: dict[str, Any]) -> Iterator[str]:
-    yield f"Stack {_get_stack(payload).description}: {_STATUS_MESSAGES[payload['kind']]}"
+    count = len(payload["stillDrifted"]) + payload["omitted"].get("stillDrifted", 0)
+    remaining = f" Still drifted: {format_count(count, 'finding')}." if count else ""
+    yield f"Stack {_get_stack(payload).description}: {_STATUS_MESSAGES[payload['kind']]}{remaining}"
     yield ""
     if payload["error"]:
         yield from (payload["error"], "")

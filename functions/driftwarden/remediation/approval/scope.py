@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.selector import ResourceSelector
@@ -44,10 +45,11 @@ def resolve_findings(ids: Sequence[str], scan: StackScanDetails) -> PlanScope:
 
 
 def describe_scope(plan: PlanContent) -> dict[str, Any]:
-    """Return the `findings` or the `removals` field of the `revert` input that requests a plan."""
+    """Return the fields, apart from the stack, of the `revert` input that requests a plan."""
     scope = plan.scope or PlanScope()
     ids = sorted(plan.get_finding_id(name, path) for name, paths in scope.paths.items() for path in paths)
-    return {"findings": ids} if ids else {"removals": scope.removals}
+    construct = {"constructPath": scope.construct_path} if scope.construct_path else {}
+    return {"findings": ids} if ids else {"removals": scope.removals, **construct}
 
 
 def build_selector(selected: Mapping[str, Iterable[str]]) -> ResourceSelector | None:
@@ -57,7 +59,18 @@ def build_selector(selected: Mapping[str, Iterable[str]]) -> ResourceSelector | 
 
 
 def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
-    """Select the requested findings as `--only` does, but keep what was read about the other resources."""
+    """Select the requested findings as `--only` does, but keep what was read about the other resources.
+
+    Raises:
+        UsageError: The scope's construct has no resource.
+    """
+    if scope.construct_path:
+        inside = [
+            r for r in scan.results if contains_construct(scope.construct_path, r.record.construct_path)
+        ]
+        if not inside:
+            raise UsageError(f"The stack has no resource in the construct {scope.construct_path}.")
+        return replace(scan, results=tuple(inside))
     if (only := build_selector(scope.paths)) is None:
         return scan
     results = []
@@ -72,23 +85,30 @@ def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
 def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
     """Return the plan of a limited scan with only the items that an approval applies, and their warnings.
 
-    An item in the scope that has a safeguard or cannot be removed becomes a refusal.
+    An item in the scope that cannot be removed, or that has a concern and was not requested by its id,
+    becomes a refusal.
     """
     names = scope.paths.keys()
     steps = [step for step in plan.resources if not names or step.logical_id in names]
     removals = [entry for entry in plan.removals if entry.logical_id in names or scope.removals]
     refused = [entry for entry in plan.refused if not names or entry.logical_id in names]
-    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if item.safeguard)
-    refused += (_refuse(plan, entry, item) for entry in removals for item in entry.items if _is_kept(item))
+
+    def is_kept(item: PlanItem) -> bool:
+        cannot = isinstance(item, PlannedRemoval) and item.cannot
+        return bool(cannot or item.safeguard or (item.concern and not names))
+
+    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if is_kept(item))
+    refused += (_refuse(plan, entry, item) for entry in removals for item in entry.items if is_kept(item))
+    steps = [_drop_changes(step, is_kept) for step in steps]
     limited = plan.model_copy(
         update={
             "scope": scope,
             "refused": sort_by_severity(refused),
-            "resources": sort_by_severity(step for step in map(_drop_safeguarded, steps) if step.changes),
+            "resources": sort_by_severity(step for step in steps if step.changes),
             "removals": sort_by_severity(
                 entry.model_copy(update={"items": items})
                 for entry in removals
-                if (items := tuple(item for item in entry.items if not _is_kept(item)))
+                if (items := tuple(item for item in entry.items if not is_kept(item)))
             ),
         }
     )
@@ -99,13 +119,9 @@ def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
     return limited.model_copy(update={"risks": risks, "severity": severity})
 
 
-def _is_kept(item: PlannedRemoval) -> bool:
-    return bool(item.cannot or item.safeguard)
-
-
-def _drop_safeguarded(step: PlannedResource) -> PlannedResource:
-    """Drop the safeguarded changes, with the properties and warnings that only they need."""
-    changes = tuple(item for item in step.changes if not item.safeguard)
+def _drop_changes(step: PlannedResource, is_kept: Callable[[PlanItem], bool]) -> PlannedResource:
+    """Drop the changes whose live value is kept, with the properties and warnings that only they need."""
+    changes = tuple(item for item in step.changes if not is_kept(item))
     written = {_get_property(item.path) for item in changes}
     written |= {_get_property(dependent.path) for item in changes for dependent in item.dependents}
     unwritten = {_get_property(item.path) for item in step.changes} - written
@@ -132,7 +148,8 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         type=entry.type,
         physical_id=entry.physical_id,
         kind=RefusalKind.REFUSED if cannot else RefusalKind.LEFT_ALONE,
-        reason=cannot or f"kept because {item.safeguard}; to revert it, request the finding {finding}",
+        reason=cannot
+        or f"left out because {item.concern or item.safeguard}; to revert it, request the finding {finding}",
         changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
         left_alone=(),
     )

@@ -80,7 +80,8 @@ class RevertWarning:
     Attributes:
         text: A lower-case clause, such as "messages are deleted".
         when: Predicate of (desired, live). Missing values are ABSENT.
-        loses_data: Whether the revert destroys data. If so, an undeclared value is never removed.
+        loses_data: Whether the revert destroys data. If so, an undeclared period is shortened only if it is
+            selected, and any other undeclared value is never removed.
         safeguard: Why a finding that triggers it is reverted only if its own path is selected, if so.
     """
 

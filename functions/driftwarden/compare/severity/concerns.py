@@ -1,0 +1,170 @@
+"""Decide whether a revert's write could undo containment, such as a closed port or a disabled key.
+
+The write is rated as if it were an edit. It has no concern only if the rating shows that it is stricter, or
+if it changes a tag, a description or a plain setting.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from driftwarden.compare.severity import triggers
+from driftwarden.compare.severity.classify import (
+    classify_access_change,
+    classify_leaf,
+    fill_default,
+    get_rules_for_path,
+    prepare_change,
+)
+from driftwarden.compare.severity.inference import (
+    compile_words,
+    is_name,
+    is_off,
+    is_security_setting,
+    to_snake_case,
+)
+from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
+from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.risks import rate_leaf
+from driftwarden.compare.severity.tightening import classify_tightening
+from driftwarden.compare.severity.values import is_unset, parse_number
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Properties, Severity, SeverityLevel
+from driftwarden.resources.spec.siblings import list_or_empty
+
+_ACCESS_RULE: Final = re.compile(
+    r"[API]-(?!LOCKOUT|DNS|CF-ORIGIN)|G-(?:PUBLIC|EXPOSE|ACCESS)|B-(?:LAMROLE|VPC|EXEC)"
+)
+"""Ids of the rules about who or what can reach a resource."""
+_OFF_RULES: Final = ("B-SCHED", "B-ZERO", "E-KMS-OFF", "G-OFF")
+"""Ids of the rules that match when a resource is switched off."""
+_LIMIT: Final = compile_words("throttl[a-z]* limit concurren[a-z]* quota weight validity expir[a-z]*")
+_TUNING: Final = compile_words(
+    "seconds delay timeout ttl threshold retry retries window class operator health_check insights tracing "
+    "schedule_expression$ missing_data"
+)
+_PLAIN_TEXT: Final = re.compile(
+    r"(?!.*(?i:secret|pass|token|key))(?:[A-Z]?[a-z]+(?:[-_ ][a-z]+)?\d?|[A-Z_]+)"
+)
+"""One or two words, or a keyword. Other text may be a credential, an address or a program."""
+_INCIDENT: Final = re.compile(r"(?i)quarantin|isolat|incident|forensic|compromis|lock.?down|legal.?hold")
+
+
+class Concern(NamedTuple):
+    """Why a write needs its finding's id. `reason` is a lower-case clause without a property value."""
+
+    reason: str
+    reopens_access: bool = False
+
+
+UNKNOWN_EFFECT: Final = Concern("its effect on access and data is not known")
+UNREAD_GROUP: Final = Concern("the group's policies may deny access")
+_REPLACES_ACCESS: Final = Concern(
+    "it replaces a role, a network or another access control", reopens_access=True
+)
+_SWITCHES_ON: Final = Concern("it switches something back on", reopens_access=True)
+
+
+def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Iterator[Concern]:
+    """Yield the concerns about writing `edit.expected` to a resource that has the properties `live`."""
+    write = prepare_change(_reverse(_drop_other_additions(edit)), resource_type)
+    severities = classify_access_change(write, resource_type, live)
+    if severities is None:
+        for leaf in split_change(_reverse(fill_default(_reverse(write), resource_type))):
+            for part in split_document(leaf) or [leaf]:
+                yield from filter(None, [_check_leaf(part, resource_type)])
+        return
+    yield from (_describe(item) for item in severities if item.level is not SeverityLevel.LOW)
+    # Without rules of its own, a group allows all egress. Without a policy, a REST API admits every caller.
+    is_open = resource_type == "AWS::ApiGateway::RestApi" and not extract_statements(write.live)
+    if is_open or (is_unset(edit.expected) and is_unset(edit.live)):
+        yield UNKNOWN_EFFECT
+    # Removing the narrower of two elements, while the wider one is left out, would leave neither.
+    if edit.expected is ABSENT and _is_narrower_replacement(edit, resource_type, live):
+        yield Concern("it may be the narrower replacement of a declared value")
+
+
+def _drop_other_additions(edit: Difference) -> Difference:
+    """Keep an intruder's wide rule from making a closed one look harmless.
+
+    An element that differs in one field, such as its address range, is the same element after an edit.
+    """
+    if not (edit.parent and isinstance(edit.parent.live, list)):
+        return edit
+
+    def is_edited(item: object) -> bool:
+        old = edit.expected
+        return (
+            isinstance(item, Mapping)
+            and isinstance(old, Mapping)
+            and sum(item.get(k) != old.get(k) for k in {*item, *old} - {"Description"}) <= 1
+        )
+
+    known = [edit.live, *list_or_empty(edit.parent.expected)]
+    return replace(
+        edit,
+        parent=replace(
+            edit.parent, live=[item for item in edit.parent.live if item in known or is_edited(item)]
+        ),
+    )
+
+
+def _is_narrower_replacement(edit: Difference, resource_type: str, live: Properties) -> bool:
+    whole = edit.parent or edit
+    severities = classify_access_change(prepare_change(edit, resource_type), resource_type, live) or ()
+    is_covered = all(item.level is SeverityLevel.LOW for item in severities)
+    return is_covered and any(item not in list_or_empty(whole.live) for item in list_or_empty(whole.expected))
+
+
+def _reverse(change: Difference) -> Difference:
+    parent = change.parent and _reverse(change.parent)
+    return replace(change, expected=change.live, live=change.expected, parent=parent)
+
+
+def _describe(severity: Severity) -> Concern:
+    return Concern(f"afterwards {severity.reason}", bool(_ACCESS_RULE.match(severity.rule)))
+
+
+def _check_leaf(leaf: LeafChange, resource_type: str) -> Concern | None:
+    if risk := rate_leaf(leaf, resource_type):
+        return _describe(risk)
+    if _INCIDENT.search(f"{leaf.path[1:]}{leaf.before}") and not _INCIDENT.search(str(leaf.after)):
+        return Concern("it marks an incident")
+    edit = classify_leaf(LeafChange(leaf.path, leaf.after, leaf.before), resource_type)
+    if edit.rule in _OFF_RULES and edit.level is SeverityLevel.HIGH:
+        return _SWITCHES_ON
+    return None if edit.rule == "C-TEXT" else _check_rating(leaf, resource_type)
+
+
+def _check_rating(leaf: LeafChange, resource_type: str) -> Concern | None:
+    rating, rules = classify_leaf(leaf, resource_type), get_rules_for_path(resource_type, leaf.path)
+    if rating.rule == "A-GROUP":
+        return UNREAD_GROUP
+    stricter = classify_tightening(leaf, resource_type, rules)
+    unranked = [
+        r.id for r in rules if r.level.is_at_least(SeverityLevel.HIGH) and r.when(leaf.before, leaf.after)
+    ]
+    # If only the names say that it is stricter, a rule that rates both directions high takes precedence.
+    if stricter and (stricter.level is SeverityLevel.LOW or not unranked):
+        return None
+    if unranked:
+        return _REPLACES_ACCESS if any(map(_ACCESS_RULE.match, unranked)) else UNKNOWN_EFFECT
+    return _describe(rating) if rating.level.is_at_least(SeverityLevel.HIGH) else _check_setting(leaf)
+
+
+def _check_setting(leaf: LeafChange) -> Concern | None:
+    """Check a change that is rated neither stricter nor unsafe."""
+    before, after, name = leaf.before, leaf.after, to_snake_case(map(str, leaf.path))
+    is_limit, is_unclear = bool(_LIMIT.search(name)), is_security_setting(leaf)
+    if _TUNING.search(name) and not (is_limit or is_unclear):
+        return None
+    if (is_off(before) or parse_number(before) == 0) and not is_off(after):
+        return _SWITCHES_ON._replace(reopens_access=is_limit)
+    if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
+        return Concern("it raises or removes a limit")
+    is_restored_element = "*" in leaf.path and is_unset(before)
+    is_opaque = is_name(after) and not _PLAIN_TEXT.fullmatch(after)
+    return UNKNOWN_EFFECT if is_unclear or is_restored_element or is_opaque else None
