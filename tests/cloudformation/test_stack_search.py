@@ -211,23 +211,27 @@ class TestConstructPaths:
         assert "Jobs (AWS::SQS::Queue) in custom~Data" in result.out
 
 
-def test_request_selects_the_open_findings_of_a_construct(
+def test_request_for_a_construct_names_its_stack_and_no_findings(
     account: Account, run_scanner: Callable[[], list[Any]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     account.deploy_queue().template["Resources"]["Jobs"]["Metadata"] = {"aws:cdk:path": "App/Jobs/Resource"}
     account.set_timeout(90)
     account.sqs.tag_queue(QueueUrl=account.url, Tags={"added": "manually"})
     run_scanner()
-    rows = map(json.loads, account.run("drift", "Shop", "--format", "jsonl").out.splitlines())
-    ids = {row["path"]: row["id"] for row in rows}
     client = Mock(clients=Clients(), gate_resources=Mock(reports="reports"))
     client.request.return_value = {"outcome": "alreadyOpen", "planId": "1"}
     monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
 
     account.run("revert", "request", "App/Jobs", "--reason", "undo")
-    client.request.assert_called_once_with({"findings": [ids["VisibilityTimeout"]]}, "undo")
+    stack = {
+        "account": "123456789012",
+        "stack": "Shop",
+        "region": Clients().region,
+        "source": "cloudformation",
+    }
+    client.request.assert_called_once_with({**stack, "constructPath": "App/Jobs", "removals": False}, "undo")
     account.run("revert", "request", "123456789012/App/Jobs", "--remove-undeclared", "--reason", "undo")
-    assert set(client.request.call_args.args[0]["findings"]) == set(ids.values())
+    assert client.request.call_args.args[0]["removals"]
     assert "no open finding" in account.run("revert", "request", "App/Other", "--reason", "undo").err
 
 

@@ -168,10 +168,13 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
 
 
 @pytest.mark.parametrize("case", DATA_LOSS_CASES)
-def test_removal_that_loses_data_is_refused(case: str) -> None:
+def test_retention_is_shortened_only_if_selected_and_a_store_of_data_is_never_removed(case: str) -> None:
     resource_type, captured, live, reason = DATA_LOSS_CASES[case]
     (item,) = list_removals(resource_type, live, observed=captured).values()
-    assert (item.cannot, item.how) == (f"it holds data: {reason}", "")
+    if all(isinstance(value, int) for value in live.values()):
+        assert (item.cannot, item.safeguard) == ("", "it loses data")
+    else:
+        assert (item.cannot, item.how) == (f"it holds data: {reason}", "")
 
 
 def test_every_declared_data_loss_has_a_case() -> None:

@@ -147,12 +147,16 @@ def _check_rating(leaf: LeafChange, resource_type: str) -> Concern | None:
     unranked = [
         r.id for r in rules if r.level.is_at_least(SeverityLevel.HIGH) and r.when(leaf.before, leaf.after)
     ]
-    # If only the names say that it is stricter, a rule that rates both directions high takes precedence.
-    if stricter and (stricter.level is SeverityLevel.LOW or not unranked):
+    # Medium means that only the names say so. Turning on `PasswordAuthentication` is rated that way too.
+    if stricter and (stricter.level is SeverityLevel.LOW or not (unranked or _switches_on(leaf))):
         return None
     if unranked:
         return _REPLACES_ACCESS if any(map(_ACCESS_RULE.match, unranked)) else UNKNOWN_EFFECT
     return _describe(rating) if rating.level.is_at_least(SeverityLevel.HIGH) else _check_setting(leaf)
+
+
+def _switches_on(leaf: LeafChange) -> bool:
+    return (is_off(leaf.before) or parse_number(leaf.before) == 0) and not is_off(leaf.after)
 
 
 def _check_setting(leaf: LeafChange) -> Concern | None:
@@ -161,7 +165,7 @@ def _check_setting(leaf: LeafChange) -> Concern | None:
     is_limit, is_unclear = bool(_LIMIT.search(name)), is_security_setting(leaf)
     if _TUNING.search(name) and not (is_limit or is_unclear):
         return None
-    if (is_off(before) or parse_number(before) == 0) and not is_off(after):
+    if _switches_on(leaf):
         return _SWITCHES_ON._replace(reopens_access=is_limit)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
         return Concern("it raises or removes a limit")
