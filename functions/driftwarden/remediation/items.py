@@ -222,7 +222,8 @@ class ItemBuilder:
     def _describe_concern(
         self, difference: Difference, safeguards: Sequence[Safeguard], dependents: Sequence[Dependent]
     ) -> dict[str, Any]:
-        concerns = [Concern(item.reason, item.reopens_access) for item in safeguards]
+        # The other safeguards can end during a run, and the item must then still equal the approved one.
+        concerns = [Concern(item.reason, reopens_access=True) for item in safeguards if item.reopens_access]
         for change in (difference, *(_to_difference(d) for d in dependents if d.value is not UNKNOWN)):
             concerns += self._iter_concerns(change) if change.path else ()
         first = max(concerns, key=lambda concern: concern.reopens_access, default=None)

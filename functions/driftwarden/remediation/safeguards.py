@@ -33,6 +33,7 @@ from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK
+from driftwarden.secrets.references import REFERENCE_PATTERN
 
 _DENIAL: Final = re.compile(
     r"""\b(?:RuleAction=deny$ | Action\.(?:Block|Captcha|Challenge)\b | ManagedRuleGroupStatement\.Name=
@@ -250,10 +251,10 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
 
 
 def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
-    """Return whether the revert writes a value that the plan masks and that AWS does not have."""
+    """Return whether the revert writes a masked or referenced secret that the resource does not have."""
     shown = {*iter_strings(result.redact(difference).expected)}
     new = {*iter_strings(difference.expected)} - {*shown, *iter_strings(difference.live), *difference.path}
-    return bool(new) and any(MASK in text for text in shown)
+    return bool(new) and any(MASK in text or REFERENCE_PATTERN.search(text) for text in shown)
 
 
 def _is_detached(difference: Difference) -> bool:

@@ -361,12 +361,14 @@ class TestWithRealHandlers:
         tag = partial(gate.harness.sqs.tag_queue, QueueUrl=gate.queues["Orders"])
         gate.record(Tags=[{"Key": "API_KEY", "Value": "declared"}])
         tag(Tags={"API_KEY": "Blue7-Harbor-Quartz-91"})
-        _, run = self.open_run(interpreter)
+        _, run = self.open_run(
+            interpreter, {"findings": [get_id("Orders", "Tags.API_KEY")], "reason": "undo"}
+        )
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
         tag(Tags={"API_KEY": "Green4-Meadow-Slate-27"})
         review = json.loads(interpreter.client.describe_execution(executionArn=run)["input"])["review"]
         interpreter.start("decide", review["decisions"]["approve"])
-        assert interpreter.wait_for_end(run)["error"] == "PartiallyReverted"
+        assert interpreter.wait_for_end(run)["error"] == "NotReverted"
         assert get_tags(gate, "Orders") == {"API_KEY": "Green4-Meadow-Slate-27"}
 
     def test_directly_started_run_is_rejected_and_reported(

@@ -14,9 +14,10 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.remediation.approval.review import build_review
-from tests.handlers.gate.conftest import get_tags, open_request
+from tests.handlers.gate.conftest import get_id, get_tags, open_request
 
 FIRST, SECOND = "Blue7-Harbor-Quartz-91", "Green4-Meadow-Slate-27"
+FINDING = get_id("Orders", "Tags.API_KEY")
 
 
 def set_secret(gate: Any, value: str) -> None:
@@ -37,27 +38,27 @@ def edited(gate: Any) -> Any:
 
 
 def test_unchanged_masked_value_is_reverted(edited: Any) -> None:
-    assert approve(edited, open_request(edited)) == {"reverted": 1}
+    assert approve(edited, open_request(edited, findings=[FINDING])) == {"reverted": 1}
     assert get_tags(edited, "Orders") == {"API_KEY": "declared"}
 
 
 def test_changed_masked_value_needs_a_new_request(edited: Any) -> None:
-    plan = open_request(edited)
+    plan = open_request(edited, findings=[FINDING])
     set_secret(edited, SECOND)
     # The plan id is the same, so a second request must not replace the digests of the open one.
-    assert edited.plan()["outcome"] == "alreadyOpen"
+    assert edited.plan(findings=[FINDING])["outcome"] == "alreadyOpen"
     assert approve(edited, plan) == {"changedSincePlanned": 1}
     assert get_tags(edited, "Orders") == {"API_KEY": SECOND}
 
     edited.stop(plan)
-    again = edited.plan()
+    again = edited.plan(findings=[FINDING])
     edited.request_approval(again, token="token-2")
     assert approve(edited, again, by="d-2") == {"reverted": 1}
 
 
 def test_changed_masked_value_is_not_removed(gate: Any) -> None:
     set_secret(gate, FIRST)
-    plan = open_request(gate, removals=True)
+    plan = open_request(gate, findings=[FINDING])
     set_secret(gate, SECOND)
     assert approve(gate, plan) == {"changedSincePlanned": 1}
     assert get_tags(gate, "Orders") == {"API_KEY": SECOND}
@@ -67,11 +68,12 @@ def test_masked_value_is_kept_if_the_request_has_no_digest(
     edited: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("SNAPSHOT_KEY_ARN")
-    assert approve(edited, open_request(edited)) == {"changedSincePlanned": 1}
+    assert approve(edited, open_request(edited, findings=[FINDING])) == {"changedSincePlanned": 1}
 
 
 def test_nothing_is_written_without_the_key(edited: Any) -> None:
-    plan = edited.approved()
+    plan = open_request(edited, findings=[FINDING])
+    edited.decide(plan)
     edited.calls.recorded.clear()
     edited.calls.fail("Decrypt", "AccessDeniedException")
     with pytest.raises(ServiceUnavailableError, match="KMS did not return"):
@@ -80,9 +82,9 @@ def test_nothing_is_written_without_the_key(edited: Any) -> None:
 
 
 def test_stored_data_does_not_depend_on_the_secret_alone(edited: Any) -> None:
-    first, second = edited.plan(), edited.plan()
+    first, second = edited.plan(findings=[FINDING]), edited.plan(findings=[FINDING])
     set_secret(edited, SECOND)
-    assert edited.plan()["planId"] == first["planId"]
+    assert edited.plan(findings=[FINDING])["planId"] == first["planId"]
     assert first["review"]["maskedValues"]["digests"] != second["review"]["maskedValues"]["digests"]
     assert FIRST not in json.dumps([first, edited.list_documents("plans")])
 

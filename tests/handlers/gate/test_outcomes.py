@@ -16,6 +16,7 @@ from driftwarden.remediation.approval.documents import PlanDocument, RunOutcome
 from driftwarden.remediation.approval.record_text import render_plan_record
 from driftwarden.remediation.writes import apply_update
 from driftwarden.state.keys import StateKeys
+from tests.handlers.gate.conftest import get_id
 
 
 def add_public_policy(gate: Any) -> None:
@@ -41,7 +42,7 @@ def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
 def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate)
-    assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: reverted, 1 still drifted"
+    assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: 1 finding left out, the rest reverted"
     assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
         ("Returns", "critical")
     ]
@@ -71,7 +72,7 @@ def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
 ) -> None:
     monkeypatch.setattr(review, "MAX_LIST_BYTES", 200)
     gate.record(MessageRetentionPeriod=60)
-    plan = gate.plan()
+    plan = gate.plan(findings=[get_id(name, "MessageRetentionPeriod") for name in gate.queues])
     (warning,) = plan["review"]["warnings"]
     assert warning["warning"].startswith("[HIGH]")
     assert plan["review"]["omitted"] == {"warnings": 3, "resources": 2}

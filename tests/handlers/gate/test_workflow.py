@@ -20,7 +20,7 @@ from driftwarden.core.errors import (
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
-from tests.handlers.gate.conftest import approve_and_execute
+from tests.handlers.gate.conftest import approve_and_execute, get_id
 from tests.support.step_functions import RUN
 
 SECRET = "correct-horse/battery+staple"
@@ -234,7 +234,8 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
     gate.record(Tags=[{"Key": "login", "Value": reference}])
     for url in gate.queues.values():
         gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
-    plan = gate.plan()
+    assert "it restores a credential" in gate.plan()["why"]
+    plan = gate.plan(findings=[get_id(name, "Tags.login") for name in gate.queues])
     gate.request_approval(plan)
     response = gate.decide(plan)
     gate.execute(plan)

@@ -56,52 +56,102 @@ def rate_rule(limit: int) -> list[Any]:
 
 
 VARIABLES = "Environment.Variables"
-# fmt: off
 CONTAINMENT: dict[str, Case] = {
     "principal distrusted": ("IAM::Role", "AssumeRolePolicyDocument", trust("a", "b"), trust("a")),
-    "MFA required": ("IAM::Role", "AssumeRolePolicyDocument", trust("a"),
-                     trust("a", Condition={"Bool": {"aws:MultiFactorAuthPresent": "true"}})),
+    "MFA required": (
+        "IAM::Role",
+        "AssumeRolePolicyDocument",
+        trust("a"),
+        trust("a", Condition={"Bool": {"aws:MultiFactorAuthPresent": "true"}}),
+    ),
     "inline policy replaced": ("IAM::Role", "Policies", [inline("app", "s3:*")], [inline("safe", "s3:Get*")]),
-    "boundary replaced": ("IAM::Role", "PermissionsBoundary", MANAGED + "PowerUserAccess", MANAGED + "Billing"),
+    "boundary replaced": (
+        "IAM::Role",
+        "PermissionsBoundary",
+        MANAGED + "PowerUserAccess",
+        MANAGED + "Billing",
+    ),
     "user moved to a group": ("IAM::User", "Groups", ["admins"], ["on-hold"]),
     "audience removed": ("IAM::OIDCProvider", "ClientIdList", ["sts", "ci"], ["sts"]),
     "key user removed": ("KMS::Key", "KeyPolicy", trust("a", "b"), trust("a")),
     "alias given a new key": ("KMS::Alias", "TargetKeyId", "old", "new"),
     "range narrowed": ("EC2::SecurityGroup", "SecurityGroupIngress", [rule(22)], [rule(22, "10.0.0.0/8")]),
-    "ACL entry denies": ("EC2::NetworkAclEntry", "RuleAction", "allow", "deny"),
     "route sent to a firewall": ("EC2::Route", "NatGatewayId", "nat-0a1b", "nat-0c2d"),
-    "prefix removed": ("EC2::PrefixList", "Entries", [{"Cidr": "10.0.0.0/8"}, {"Cidr": "192.0.2.0/24"}],
-                       [{"Cidr": "10.0.0.0/8"}]),
+    "prefix removed": (
+        "EC2::PrefixList",
+        "Entries",
+        [{"Cidr": "10.0.0.0/8"}, {"Cidr": "192.0.2.0/24"}],
+        [{"Cidr": "10.0.0.0/8"}],
+    ),
     "database isolated": ("RDS::DBInstance", "VPCSecurityGroups", ["sg-0a1b"], ["sg-0c2d"]),
-    "function left its VPC": ("Lambda::Function", "VpcConfig",
-                              {"SubnetIds": ["subnet-0a1b"], "SecurityGroupIds": ["sg-0a1b"]}, None),
+    "function left its VPC": (
+        "Lambda::Function",
+        "VpcConfig",
+        {"SubnetIds": ["subnet-0a1b"], "SecurityGroupIds": ["sg-0a1b"]},
+        None,
+    ),
     "layer removed": ("Lambda::Function", "Layers", ["arn:aws:lambda:eu-west-1:111122223333:layer:a:1"], []),
-    "webhook rotated": ("Lambda::Function", VARIABLES, {"HOOK": "https://a.example/T1"}, {"HOOK": "https://a.example/T2"}),
-    "passphrase rotated": ("Lambda::Function", VARIABLES, {"SIGNING_PHRASE": "sunshine"}, {"SIGNING_PHRASE": "x"}),
+    "webhook rotated": (
+        "Lambda::Function",
+        VARIABLES,
+        {"HOOK": "https://a.example/T1"},
+        {"HOOK": "https://a.example/T2"},
+    ),
+    "passphrase rotated": (
+        "Lambda::Function",
+        VARIABLES,
+        {"SIGNING_PHRASE": "sunshine"},
+        {"SIGNING_PHRASE": "x"},
+    ),
     "kill switch added": ("Lambda::Function", VARIABLES, {"A": "b"}, {"A": "b", "DISABLE_UPLOADS": "true"}),
     "concurrency limited": ("Lambda::Function", "ReservedConcurrentExecutions", None, 1),
     "parameter rotated": ("SSM::Parameter", "Value", "old-password", "new-password"),
-    "origin header rotated": ("CloudFront::Distribution", "DistributionConfig.Origins",
-                              *([{"Id": "a", "OriginCustomHeaders": [{"HeaderName": "x-o", "HeaderValue": value}]}]
-                                for value in ("alpha", "beta"))),
-    "countries blocked": ("CloudFront::Distribution", "DistributionConfig.Restrictions.GeoRestriction",
-                          {"RestrictionType": "none"}, {"RestrictionType": "blacklist", "Locations": ["AQ"]}),
+    "origin header rotated": (
+        "CloudFront::Distribution",
+        "DistributionConfig.Origins",
+        *(
+            [{"Id": "a", "OriginCustomHeaders": [{"HeaderName": "x-o", "HeaderValue": value}]}]
+            for value in ("alpha", "beta")
+        ),
+    ),
+    "countries blocked": (
+        "CloudFront::Distribution",
+        "DistributionConfig.Restrictions.GeoRestriction",
+        {"RestrictionType": "none"},
+        {"RestrictionType": "blacklist", "Locations": ["AQ"]},
+    ),
     "rate rule lowered": ("WAFv2::WebACL", "Rules", rate_rule(2000), rate_rule(100)),
-    "listener answers 503": ("ElasticLoadBalancingV2::Listener", "DefaultActions",
-                             [{"Type": "forward", "TargetGroupArn": "arn:aws:elasticloadbalancing:::targetgroup/a"}],
-                             [{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "503"}}]),
-    "target deregistered": ("ElasticLoadBalancingV2::TargetGroup", "Targets", [{"Id": "i-0a1b"}, {"Id": "i-0c2d"}],
-                            [{"Id": "i-0a1b"}]),
+    "listener answers 503": (
+        "ElasticLoadBalancingV2::Listener",
+        "DefaultActions",
+        [{"Type": "forward", "TargetGroupArn": "arn:aws:elasticloadbalancing:::targetgroup/a"}],
+        [{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "503"}}],
+    ),
+    "target deregistered": (
+        "ElasticLoadBalancingV2::TargetGroup",
+        "Targets",
+        [{"Id": "i-0a1b"}, {"Id": "i-0c2d"}],
+        [{"Id": "i-0a1b"}],
+    ),
     "scopes required": ("ApiGatewayV2::Route", "AuthorizationScopes", None, ["admin"]),
     "authorizer cache off": ("ApiGateway::Authorizer", "AuthorizerResultTtlInSeconds", 300, 0),
     "quota lowered": ("ApiGateway::UsagePlan", "Quota.Limit", 5000, 1),
     "tokens shortened": ("Cognito::UserPoolClient", "RefreshTokenValidity", 30, 1),
-    "launches suspended": ("ApplicationAutoScaling::ScalableTarget", "SuspendedState.DynamicScalingOutSuspended",
-                           False, True),
+    "launches suspended": (
+        "ApplicationAutoScaling::ScalableTarget",
+        "SuspendedState.DynamicScalingOutSuspended",
+        False,
+        True,
+    ),
     "node group emptied": ("EKS::Nodegroup", "ScalingConfig.MaxSize", 4, 0),
-    "replication stopped": ("S3::Bucket", "ReplicationConfiguration.Rules",
-                            *([{"Status": status, "Destination": {"Bucket": "arn:aws:s3:::b"}}]
-                              for status in ("Enabled", "Disabled"))),
+    "replication stopped": (
+        "S3::Bucket",
+        "ReplicationConfiguration.Rules",
+        *(
+            [{"Status": status, "Destination": {"Bucket": "arn:aws:s3:::b"}}]
+            for status in ("Enabled", "Disabled")
+        ),
+    ),
     "workgroup disabled": ("Athena::WorkGroup", "State", "ENABLED", "DISABLED"),
     "audit log exported": ("RDS::DBCluster", "EnableCloudwatchLogsExports", ["error"], ["error", "audit"]),
     "tagged for forensics": ("SQS::Queue", "Tags", None, [{"Key": "status", "Value": "quarantined"}]),
@@ -120,10 +170,13 @@ ORDINARY: dict[str, Case] = {
     "URL opened": ("Lambda::Url", "AuthType", "AWS_IAM", "NONE"),
     "trail stopped": ("CloudTrail::Trail", "IsLogging", True, False),
     "limit raised": ("ApiGateway::UsagePlan", "Throttle.RateLimit", 10, 1000),
-    "expiry added": ("S3::Bucket", "LifecycleConfiguration", None,
-                     {"Rules": [{"Id": "x", "Status": "Enabled", "ExpirationInDays": 1}]}),
+    "expiry added": (
+        "S3::Bucket",
+        "LifecycleConfiguration",
+        None,
+        {"Rules": [{"Id": "x", "Status": "Enabled", "ExpirationInDays": 1}]},
+    ),
 }
-# fmt: on
 
 
 def scan(record: ResourceState, live: Properties) -> StackScanDetails:

@@ -149,7 +149,7 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         physical_id=entry.physical_id,
         kind=RefusalKind.REFUSED if cannot else RefusalKind.LEFT_ALONE,
         reason=cannot
-        or f"left out because {item.concern or item.safeguard}; to revert it, request the finding {finding}",
+        or f"left out because {item.safeguard or item.concern}; to revert it, request the finding {finding}",
         changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
         left_alone=(),
     )
