@@ -23,6 +23,7 @@ import record_decision.handler
 import request_approval.handler
 import scan_stack.handler
 from driftwarden.cli.main import main
+from driftwarden.remediation.items import ItemBuilder
 from driftwarden.secrets import Redactor
 from tests.support.step_functions import (
     ACCOUNT,
@@ -201,7 +202,10 @@ class LeakHarness:
         self._log.truncate()
         self.sent.clear()
         try:
-            response = handler(event, context)
+            # A request for the stack would leave out every secret. Plan them, as a request by id does.
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(ItemBuilder, "_describe_concern", lambda *_: {})
+                response = handler(event, context)
             if response_out is not None:
                 response_out.update(response)
             outcome = json.dumps(response)
