@@ -152,6 +152,9 @@ CONTAINMENT: dict[str, Case] = {
             for status in ("Enabled", "Disabled")
         ),
     ),
+    "stream turned off": ("DynamoDB::Table", "StreamSpecification", {"StreamViewType": "NEW_IMAGE"}, None),
+    "stage rolled back": ("ApiGateway::Stage", "DeploymentId", "abcdef", "ghijkl"),
+    "read-only mode": ("Lambda::Function", VARIABLES, {"READ_ONLY": "false"}, {"READ_ONLY": "true"}),
     "workgroup disabled": ("Athena::WorkGroup", "State", "ENABLED", "DISABLED"),
     "audit log exported": ("RDS::DBCluster", "EnableCloudwatchLogsExports", ["error"], ["error", "audit"]),
     "tagged for forensics": ("SQS::Queue", "Tags", None, [{"Key": "status", "Value": "quarantined"}]),

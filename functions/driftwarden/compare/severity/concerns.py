@@ -78,7 +78,7 @@ def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Ite
                 yield from filter(None, [_check_leaf(part, resource_type)])
         return
     yield from (_describe(item) for item in severities if item.level is not SeverityLevel.LOW)
-    # Without rules of its own, a group allows all egress. Without a policy, a REST API admits every caller.
+    # A REST API without a policy admits every caller, and an absent list of rules can mean AWS's default.
     is_open = resource_type == "AWS::ApiGateway::RestApi" and not extract_statements(write.live)
     if is_open or (is_unset(edit.expected) and is_unset(edit.live)):
         yield UNKNOWN_EFFECT
@@ -92,24 +92,18 @@ def _drop_other_additions(edit: Difference) -> Difference:
 
     An element that differs in one field, such as its address range, is the same element after an edit.
     """
-    if not (edit.parent and isinstance(edit.parent.live, list)):
+    whole = edit.parent
+    if not (whole and isinstance(whole.live, list)):
         return edit
+    known = [edit.live, *list_or_empty(whole.expected)]
+    kept = [item for item in whole.live if item in known or _differs_in_one_field(item, edit.expected)]
+    return replace(edit, parent=replace(whole, live=kept))
 
-    def is_edited(item: object) -> bool:
-        old = edit.expected
-        return (
-            isinstance(item, Mapping)
-            and isinstance(old, Mapping)
-            and sum(item.get(k) != old.get(k) for k in {*item, *old} - {"Description"}) <= 1
-        )
 
-    known = [edit.live, *list_or_empty(edit.parent.expected)]
-    return replace(
-        edit,
-        parent=replace(
-            edit.parent, live=[item for item in edit.parent.live if item in known or is_edited(item)]
-        ),
-    )
+def _differs_in_one_field(first: object, second: object) -> bool:
+    if not (isinstance(first, Mapping) and isinstance(second, Mapping)):
+        return False
+    return sum(first.get(name) != second.get(name) for name in {*first, *second} - {"Description"}) <= 1
 
 
 def _is_narrower_replacement(edit: Difference, resource_type: str, live: Properties) -> bool:
@@ -169,6 +163,7 @@ def _check_setting(leaf: LeafChange) -> Concern | None:
         return _SWITCHES_ON._replace(reopens_access=is_limit)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
         return Concern("it raises or removes a limit")
-    is_restored_element = "*" in leaf.path and is_unset(before)
+    # A list element or a keyword that is put back can enable a feature, such as a table's stream.
+    is_put_back = is_unset(before) and ("*" in leaf.path or (is_name(after) and "Variables" not in leaf.path))
     is_opaque = is_name(after) and not _PLAIN_TEXT.fullmatch(after)
-    return UNKNOWN_EFFECT if is_unclear or is_restored_element or is_opaque else None
+    return UNKNOWN_EFFECT if is_unclear or is_put_back or is_opaque else None

@@ -84,7 +84,8 @@ _DESTINATION: Final = compile_words(
 )
 _SELECTION: Final = compile_words(
     "filters? filtering conditions? patterns? (?<!check_)ports? suspended paused? require[a-z]* versions? "
-    "(?<!element_)(?:status|state) headers? mitigation maintenance(?!_window)"
+    "(?<!element_)(?:status|state) headers? statement mitigation maintenance(?!_window) read_?only "
+    "(?<!element_)id$"
 )
 """Names that select which requests, events or versions are served."""
 _LOCATOR: Final = re.compile(
