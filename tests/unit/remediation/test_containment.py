@@ -55,6 +55,14 @@ def rate_rule(limit: int) -> list[Any]:
     return [{"Name": "rate", "Priority": 1, "Action": {"Block": {}}, "Statement": statement}]
 
 
+def origins(header: str) -> list[Any]:
+    return [{"Id": "a", "OriginCustomHeaders": [{"HeaderName": "x-o", "HeaderValue": header}]}]
+
+
+def replication(status: str) -> list[Any]:
+    return [{"Status": status, "Destination": {"Bucket": "arn:aws:s3:::b"}}]
+
+
 VARIABLES = "Environment.Variables"
 CONTAINMENT: dict[str, Case] = {
     "principal distrusted": ("IAM::Role", "AssumeRolePolicyDocument", trust("a", "b"), trust("a")),
@@ -109,10 +117,8 @@ CONTAINMENT: dict[str, Case] = {
     "origin header rotated": (
         "CloudFront::Distribution",
         "DistributionConfig.Origins",
-        *(
-            [{"Id": "a", "OriginCustomHeaders": [{"HeaderName": "x-o", "HeaderValue": value}]}]
-            for value in ("alpha", "beta")
-        ),
+        origins("alpha"),
+        origins("beta"),
     ),
     "countries blocked": (
         "CloudFront::Distribution",
@@ -147,10 +153,8 @@ CONTAINMENT: dict[str, Case] = {
     "replication stopped": (
         "S3::Bucket",
         "ReplicationConfiguration.Rules",
-        *(
-            [{"Status": status, "Destination": {"Bucket": "arn:aws:s3:::b"}}]
-            for status in ("Enabled", "Disabled")
-        ),
+        replication("Enabled"),
+        replication("Disabled"),
     ),
     "stream turned off": ("DynamoDB::Table", "StreamSpecification", {"StreamViewType": "NEW_IMAGE"}, None),
     "stage rolled back": ("ApiGateway::Stage", "DeploymentId", "abcdef", "ghijkl"),
