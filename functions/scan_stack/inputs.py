@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from functools import cache, partial
 
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.evidence import Observation
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
+from driftwarden.core.model import DeletedResource, ResourceState
 from driftwarden.reports.history.evidence import ScanInputs
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
-from driftwarden.scan.live_values import LiveValueReader
-from runtime.function import ScannerEnvironment, redactor
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.secrets import MASK
+from runtime.function import ScannerEnvironment, logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.partial import MAX_POSTPONEMENTS, list_read_services
 from scan_stack.pipeline import CompletedScan
+from scan_stack.session import create_resource_clients, create_state_clients
 
 
 def build_inputs(
@@ -23,6 +32,7 @@ def build_inputs(
     state, minutes = scanned.attributor.state, environment.scan_interval_minutes
     if environment.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
+    is_deleted = cache(partial(_is_deleted, event))
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
         revision="" if scanned.has_unsent_rules else state.origin.etag,
@@ -32,8 +42,31 @@ def build_inputs(
         rules=scanned.rules,
         used_rules=scanned.used_rules,
         unconfirmed_reverts=scanned.unconfirmed_reverts,
-        ignores_undeclared=event.undeclared == "ignore",
         lacks_acceptances=bool(state.acceptances_error),
         redactor=redactor,
-        read_live_value=LiveValueReader(state, scanned.attributor.clients, redactor).read,
+        ends=scanned.ends,
+        is_deleted=lambda finding: is_deleted(
+            finding.type, finding.physical_id, (finding.observation or Observation()).provisioned_by
+        ),
     )
+
+
+def _is_deleted(event: ScanEvent, resource_type: str, physical_id: str, provisioned_by: str) -> bool:
+    """Return whether AWS confirms that a resource is gone. A reader that needs more than the id cannot."""
+    record = ResourceState(
+        logical_id=resource_type,
+        resource_type=resource_type,
+        physical_id=physical_id,
+        properties={},
+        provisioned_by=provisioned_by,
+    )
+    if not physical_id or MASK in physical_id:
+        return False
+    try:
+        # The scan's session allows only the types that the stack still has.
+        clients = create_resource_clients(event, [record], create_state_clients(event, get_default_clients()))
+        access = ReadAccess(region=event.region, clients=clients, rate_limiter=RateLimiter())
+        return read_resource(record, access, {}) == DeletedResource()
+    except ConfigurationError as error:
+        logger.warning("Could not check whether a removed resource still exists: %s", error)
+        return False

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from driftwarden.aws.clients import Clients
@@ -14,6 +14,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.model import StackRef, StackState, StateOrigin
 from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.reports.history.model import FindingEnd
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
@@ -44,6 +45,7 @@ class CompletedScan:
         rules: The rules of the ignore file in `control`; None if it is invalid.
         used_rules: Those that matched.
         has_unsent_rules: A change of the file is not announced yet, so a fleet's next run scans the stack.
+        ends: How findings of the history ended, by key.
     """
 
     report: StackReport
@@ -55,6 +57,7 @@ class CompletedScan:
     is_destroyed: bool = False
     unconfirmed_reverts: tuple[UnconfirmedRevert, ...] = ()
     is_partial: bool = False
+    ends: Mapping[str, FindingEnd] = field(default_factory=dict)
 
     def allows_revert(self, event: ScanEvent, environment: ScannerEnvironment) -> bool:
         """Return whether to offer the gate's revert in a fleet that allows it. The gate checks this again."""
@@ -167,6 +170,7 @@ def run_scan(
         usage.list_used(),
         unconfirmed_reverts=reverts,
         is_partial=bool(selector),
+        ends=snapshots.ends,
     )
 
 

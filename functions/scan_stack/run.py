@@ -134,7 +134,7 @@ class ScanRunner:
             reason = f"scan {lease.scan_id} of this stack is running; its lease expires at {lease.expires}"
             return self._skip(raw, SkippedScan(reason=reason, retry_later=self._is_event_scan))
         if lease:
-            self._publisher.unsaved = lease.unsaved
+            self._publisher.unsaved, self._snapshots.unsaved = lease.unsaved, lease.unsaved.findings
         try:
             with self._alert_before_timeout():
                 document = self._run_scan(raw)

@@ -118,7 +118,7 @@ def test_removing_a_nested_stack_closes_its_findings(shop: Shop) -> None:
     shop.edit(DelaySeconds="9")
     assert shop.scan() == (1, ["drift"])
     shop.cloudformation.deploy("Shop", {"Hook": ("Custom::Hook", "hook", {})})
-    assert "resolved" in shop.scan()[1]
+    assert "ended" in shop.scan()[1]
 
 
 def test_change_event_waits_for_the_update_and_then_alerts(

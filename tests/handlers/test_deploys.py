@@ -214,7 +214,8 @@ def test_replaced_code_survives_a_deploy_and_can_be_accepted(shop: ShopStack) ->
     assert get_changes(shop.scan()) == {}
     shop.edit_code("3")
     assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
-    deploy(shop, "Worker", Code={"ZipFile": "3"})
+    shop.edit_code("4")
+    deploy(shop, "Worker", Code={"ZipFile": "4"})
     assert get_changes(shop.scan()) == {}
 
 

@@ -137,9 +137,9 @@ def test_failed_download_is_incomplete_and_ends_no_finding(harness: Any, shop: S
     harness.alerts()
     declare(shop, ZipFile="c")
     live.reachable = False
-    assert shop.scan()["exitStatus"] == 2
+    assert [*get_changes(shop.scan())] == REPLACED
     (alert,) = (json.loads(envelope["Message"]) for envelope in harness.alerts())
-    assert (alert["closed"], [entry["path"] for entry in alert["unverified"]]) == ([], ["CodeSha256"])
+    assert (alert["kind"], alert["closed"], alert["exitStatus"]) == ("incomplete", [], 1)
 
 
 def test_code_is_a_gap_only_in_the_files_that_the_comparison_skips(shop: ShopStack, live: Any) -> None:

@@ -279,17 +279,6 @@ def test_partial_scan_does_not_create_snapshot(shop: PartialScanStack) -> None:
     assert set(snapshot.resources) == {"Orders", "Retry"}
 
 
-def test_partial_scan_records_its_finding_in_an_existing_snapshot(shop: PartialScanStack) -> None:
-    shop.scan()
-    shop.edit("Orders")
-    shop.scan("Orders")
-    snapshot = StackSnapshot.model_validate_json(
-        shop.harness.body("snapshots/123456789012/us-east-1/Shop.json")
-    )
-    changed = {name: resource.changed_paths for name, resource in snapshot.resources.items()}
-    assert changed == {"Orders": [("VisibilityTimeout",)], "Retry": []}
-
-
 def test_partial_scan_leaks_no_secret(shop: PartialScanStack) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"

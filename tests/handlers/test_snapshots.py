@@ -185,7 +185,7 @@ def test_snapshot_changes_follow_undeclared_setting(
 
 
 class TestUnavailableData:
-    def test_unavailable_snapshot_makes_findings_unknown(
+    def test_unavailable_snapshot_keeps_findings_open(
         self, harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         shop.scan()
@@ -202,6 +202,10 @@ class TestUnavailableData:
         report = shop.scan()
         assert report["snapshotReset"] is True
         assert "were not compared with the snapshot" in report["warnings"][0]
+        (tracked,) = harness.report(f"findings/{ACCOUNT}/us-east-1/Shop.json")["findings"]
+        assert (tracked["state"], report["exitStatus"]) == ("persisting", 1)
+        shop.edit_code("3")
+        shop.scan()
         (tracked,) = harness.report(f"findings/{ACCOUNT}/us-east-1/Shop.json")["findings"]
         assert tracked["state"] == "unknown"
         assert harness.alerts() == []

@@ -25,11 +25,15 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.reports.history.evidence import digest_live_value
+from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluation import StackEvaluator
+from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import create_hasher
@@ -37,10 +41,50 @@ from driftwarden.secrets import OfflineResolver
 
 SOURCES = ("cdkd", "cloudformation")
 _ACCESS = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+_NOW = "2026-01-01T00:00:00Z"
 _START = datetime(2026, 1, 1, tzinfo=UTC)
 
 
-class WatchedResource:
+class ScannerMemory:
+    """The snapshot and open findings of one resource, as a scanner keeps them between scans."""
+
+    def __init__(self) -> None:
+        self.snapshot: ResourceSnapshot | None = None
+        self._findings: list[TrackedFinding] = []
+
+    def compare(self, scanner: ResourceScanner, result: ResourceScanResult) -> ResourceScanResult:
+        """Return the result with the changes since the snapshot, and the findings that stay open."""
+        hasher = create_hasher(b"key")
+        checker = OpenFindingChecker(scanner, self._findings, hasher, "1")
+        differ = SnapshotDiffer(scanner=scanner, hasher=hasher, now=_NOW, findings=checker)
+        result, snapshot = differ.diff(result, self.snapshot)
+        result, _ = checker.check(result, records_evidence=True)
+        assert snapshot is not None
+        self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
+        self._findings = [
+            TrackedFinding(
+                key=(path := format_path(result.mask_path(item))),
+                logical_id=result.record.logical_id,
+                type=result.record.resource_type,
+                path=path,
+                kind=item.kind,
+                level=SeverityLevel.MEDIUM,
+                digest=digest_live_value(result.redact(item).live),
+                state=FindingState.NEW,
+                first_seen=_NOW,
+                last_seen=_NOW,
+                since=_NOW,
+                from_snapshot=item.evidence.from_snapshot,
+                expectation=item.evidence.expectation,
+                observation=item.evidence.observation,
+            )
+            for item in result.differences
+            if item.evidence
+        ]
+        return result
+
+
+class WatchedResource(ScannerMemory):
     """A resource that was deployed with `record.properties` and then had the `live` properties."""
 
     def __init__(
@@ -53,8 +97,8 @@ class WatchedResource:
         ref: StackRef | None = None,
         account: str | None = "111122223333",
     ) -> None:
+        super().__init__()
         self.record, self.is_stable = record, True
-        self.snapshot: ResourceSnapshot | None = None
         self.differences: list[Difference] = []
         self.suppressed: list[Difference] = []
         self.decisions: dict[str, str] = {}
@@ -120,17 +164,14 @@ class WatchedResource:
                 region=self._ref.region, account_id=self._account, stack=self._ref.name, siblings=records
             ),
         )
-        differ = SnapshotDiffer(scanner=scanner, hasher=create_hasher(b"key"), now="2026-01-01T00:00:00Z")
         with patch.multiple(
             "driftwarden.scan.resource",
             run_read=lambda _: LiveResource(self.live),
             find_parent_type=lambda _: None,
             check_foreign_policies=lambda differences, *_: (differences, []),
         ):
-            result, snapshot = differ.diff(scanner.scan_resource(self.record), self.snapshot)
+            result = self.compare(scanner, scanner.scan_resource(self.record))
         assert result.live is not None, result.resource.reason
-        assert snapshot is not None
-        self.snapshot = ResourceSnapshot.model_validate_json(snapshot.model_dump_json(by_alias=True))
         self._last_scan = scanner, result
         self.differences = [item for item in result.differences if not item.suppression]
         self.suppressed = [item for item in result.differences if item.suppression]

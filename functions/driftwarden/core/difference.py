@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from driftwarden.core.answer import NO, Answer
+from driftwarden.core.evidence import Evidence
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Path, Severity
 from driftwarden.core.redacted import NO_PATH, RedactedPath
@@ -43,6 +44,7 @@ class Difference:
     owner_stack: str = ""
     hides_values: bool = False
     unhashed: Difference | None = field(default=None, compare=False, repr=False)
+    evidence: Evidence | None = field(default=None, compare=False, repr=False)
 
     @property
     def is_expected(self) -> bool:

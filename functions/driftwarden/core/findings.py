@@ -7,8 +7,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, ClassVar, Literal, NewType, TypeAlias
 
+from driftwarden.core.evidence import Evidence
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.model import NotComparedCause, Outcome, Path, StackRef, StateOrigin
+from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
 from driftwarden.core.severity import Severity, SeverityLevel
 
@@ -92,6 +94,7 @@ class Finding:
         seen_as_drift: For a template mismatch, whether a scan reported it before a deploy captured it.
         awaits_deployment: Whether another stack's running deployment may explain it.
         status: Its age and attribution. Set when a scanner publishes the report.
+        evidence: Set by a scanner, for the finding history.
     """
 
     id: str = field(default="", compare=False)
@@ -109,6 +112,7 @@ class Finding:
     seen_as_drift: bool = False
     awaits_deployment: bool = False
     status: FindingStatus | None = None
+    evidence: Evidence | None = field(default=None, compare=False, repr=False)
 
     @property
     def masked_id(self) -> str:
@@ -145,6 +149,14 @@ class Gap:
     fixable: bool = False
     acknowledged_by: str = ""
     potential_severity: SeverityLevel = field(default=SeverityLevel.MEDIUM, compare=False)
+
+    def hides(self, path: Path) -> bool:
+        """Return whether a difference at a path could have been missed because of this gap."""
+        if self.cause is GapCause.UNRETURNED and not self.fixable:
+            # A field that no read returns is no part of a finding on the list or object around it.
+            return is_within(path, [self.path])
+        is_code = (path, self.path) == (("CodeSha256",), ("Code",))
+        return overlaps(path, [self.path]) or (is_code and self.fixable)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

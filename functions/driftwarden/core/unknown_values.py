@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.model import UNKNOWN
+from driftwarden.core.property_paths import iter_nodes, iter_strings
 
 UNKNOWN_PREFIX: Final = "{{unknown:"
 UNKNOWN_PATTERN: Final = re.compile(r"\{\{unknown:[^{}]*\}\}")
@@ -26,6 +27,11 @@ def format_unknown(expression: str) -> str:
 def has_unknown(value: Any) -> bool:
     """Return whether any string in a JSON value contains a token."""
     return any(UNKNOWN_PREFIX in text for text in iter_strings(value))
+
+
+def contains_unknown(value: Any) -> bool:
+    """Return whether any part of a resolved or live value is UNKNOWN, which a token resolves to."""
+    return any(node is UNKNOWN for node in iter_nodes(value))
 
 
 def has_masked(value: Any) -> bool:

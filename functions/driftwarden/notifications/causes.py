@@ -26,17 +26,19 @@ class Cause(NamedTuple):
         kind: The `kind` attribute of an alert about it.
         topic: The resource type and top-level property, a tag's key, or the kind of a notice.
         rule: The severity rule of an open finding, or the state of a closed one.
+        is_over: The findings ended, and their values are no longer live or no longer drift.
     """
 
     level: SeverityLevel
     kind: str
     topic: str
     rule: str = ""
+    is_over: bool = False
 
     @property
     def rank(self) -> tuple[bool, int]:
-        """Sorts the most severe cause first, and ended findings last."""
-        return self.kind == "ended", self.level.rank
+        """Sorts the most severe cause first, and those that are over last."""
+        return self.is_over, self.level.rank
 
 
 @dataclass(frozen=True, eq=False)
@@ -55,9 +57,12 @@ class Update:
             kind = "undelivered" if self.item.kind == "undelivered" else "notice"
             return Cause(self.item.severity, kind, self.item.kind)
         topic = _format_topic(finding)
+        if finding.state in SUPPRESSED_STATES:
+            return Cause(finding.level, "accepted", topic, finding.state.value)
         if not finding.is_open:
-            kind = "accepted" if finding.state in SUPPRESSED_STATES else "ended"
-            return Cause(finding.level, kind, topic, finding.state.value)
+            # The heading of a cause has the reason of its first finding.
+            reason = finding.state.value + ("" if finding.remains_live else finding.end_note)
+            return Cause(finding.level, "ended", topic, reason, is_over=not finding.remains_live)
         kind = "drift" if finding.type else "failed" if topic == SCAN_FAILURE_ID else "incomplete"
         return Cause(finding.level, kind, topic, finding.rule)
 
@@ -69,12 +74,12 @@ class Update:
     @property
     def other_accounts(self) -> tuple[str, ...]:
         """The other AWS accounts that its value names, while that is live."""
-        return self.finding.other_accounts if self.finding and self.cause.kind != "ended" else ()
+        return self.finding.other_accounts if self.finding and not self.cause.is_over else ()
 
     @property
     def is_critical(self) -> bool:
         """Whether it is critical and its value is still live."""
-        return self.cause.level is SeverityLevel.CRITICAL and self.cause.kind != "ended"
+        return self.cause.level is SeverityLevel.CRITICAL and not self.cause.is_over
 
     @property
     def is_initial(self) -> bool:

@@ -21,7 +21,9 @@ from driftwarden.core.model import Severity, StateOrigin
 from driftwarden.core.versioned import ExtensibleModel
 
 _ALIASES: Final = {"resource_type": "type"}
-_NOT_STORED: Final = frozenset({"hashed_paths", "lists", "outdated_paths", "unknown_fields", "unknown_paths"})
+_NOT_STORED: Final = frozenset(
+    {"evidence", "hashed_paths", "lists", "outdated_paths", "unknown_fields", "unknown_paths"}
+)
 
 
 class Record:

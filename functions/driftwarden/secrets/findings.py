@@ -70,6 +70,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         since=difference.since,
         seen_as_drift=difference.seen_as_drift,
         awaits_deployment=difference.is_foreign.awaits_deployment,
+        evidence=difference.evidence,
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import io
 import json
+import os
 from datetime import UTC, datetime
 from typing import Any
 
@@ -47,6 +48,8 @@ class MemoryAws:
             and policy (0 if it does not exist).
         fault: Calls fail if `Operation key` starts with this. With the prefix `late `, only from the moment
             an alert is delivered.
+        function_settings: The function's other settings.
+        deleted_queues: The URLs of the queues that no longer exist.
         denied: The keys of the objects that may not be used.
         reads: The keys of all GetObject requests.
     """
@@ -56,6 +59,8 @@ class MemoryAws:
         self.messages: list[dict[str, str]] = []
         self.live = {"Queue": 30, "Function": 1, "Https": 1, "Audit": 1, "Own": 1, "Team": 1}
         self.live |= dict.fromkeys(("Proxy", "Ssh", "Admin", "Extra", "Cost"), 0)
+        self.function_settings: dict[str, str] = {}
+        self.deleted_queues: set[str] = set()
         self.fault = ""
         self.denied: set[str] = set()
         self.security_hub_states: list[str] = []
@@ -109,6 +114,11 @@ class MemoryAws:
     def _read(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if operation in ("GetPolicy", "GetFunctionEventInvokeConfig"):
             raise _error("ResourceNotFoundException")
+        if request.get("QueueUrl") in self.deleted_queues:
+            raise _error("QueueDoesNotExist")
+        if operation in ("GenerateDataKey", "Decrypt"):
+            key = request.get("CiphertextBlob") or os.urandom(32)
+            return {"CiphertextBlob": key, "Plaintext": key[::-1]}
         if operation == "GetRolePolicy":
             return {**request, "PolicyDocument": build_policy(self.live[request["PolicyName"]])}
         rules = [
@@ -133,7 +143,7 @@ class MemoryAws:
             "ListAttachedRolePolicies": {
                 "AttachedPolicies": [{"PolicyArn": arn} for name, arn in MANAGED.items() if self.live[name]]
             },
-            "GetFunction": {"Configuration": function},
+            "GetFunction": {"Configuration": function | self.function_settings},
             "GetQueueUrl": {"QueueUrl": "changes"},
         }
         return responses.get(operation, {})

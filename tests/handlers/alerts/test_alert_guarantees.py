@@ -37,10 +37,12 @@ def get_kinds(entries: list[dict[str, Any]]) -> list[str]:
 
 def _remove_queue(stack: WatchedStack) -> None:
     del stack.template["Queue"]
+    stack.deleted_queues.add(stack.physical_ids["Queue"])
     stack.deploy()
 
 
 def _replace_queue(stack: WatchedStack) -> None:
+    stack.deleted_queues.add(stack.physical_ids["Queue"])
     stack.physical_ids["Queue"] += "-2"
     stack.live["Queue"] = 30
     stack.deploy()
@@ -304,7 +306,7 @@ class TestCorruptObjects:
         edit(stack, Function=5, Queue=5)
         stack.objects = {key: body for key, body in stack.objects.items() if not key.startswith(SNAPSHOT)}
         (alert,) = stack.scan() + edit(stack, Queue=30)
-        assert (alert["kind"], alert["unverified"][0]["logicalId"]) == ("ended", "Function")
+        assert (alert["kind"], alert["findings"][0]["logicalId"]) == ("ended", "Function")
         stack.deploy(Function=2)
         assert get_kinds(stack.scan()) == ["resolved"]
 

@@ -21,7 +21,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import FindingHistory
-from tests.handlers.alerts.memory_aws import MANAGED
+from tests.handlers.alerts.memory_aws import MANAGED, RULES
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -41,9 +41,12 @@ pytestmark = pytest.mark.slow
 VALUES = (
     dict.fromkeys(LOCATIONS, (0, 1, 2))
     | dict.fromkeys(MANAGED, (0, 1, 1))
-    | {"Queue": (30, 5, 90), "Function": (-1, -2, -3)}
+    | {"Queue": (30, 5, 90), "Function": (-1, -2, -3), "Handler": (0, 1, 2)}
 )
-NAMES = {location: name for name, location in LOCATIONS.items()}
+PLACES = LOCATIONS | {"Handler": ("Function", "Handler")}
+"""`Handler` is undeclared, so only a snapshot shows its edits."""
+NAMES = {location: name for name, location in PLACES.items()}
+NAMES |= {("Group", f"SecurityGroupIngress.tcp:{port}:***"): name for name, (port, _) in RULES.items()}
 NEIGHBOURS = (("Ssh", "Https"), ("Admin", "Audit"), ("Extra", "Own"), ("Cost", "Team"))
 HISTORY_FAULTS = ("PutObject findings/", "late PutObject findings/", "GetObject findings/")
 OTHER_FAULTS = (
@@ -70,6 +73,10 @@ choices = st.integers(0, 2)
 faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_FAULTS)
 
 
+def get_name(logical_id: str, path: str) -> str:
+    return NAMES[logical_id.removesuffix("Imported"), path]
+
+
 class AlertMachine(RuleBasedStateMachine):
     """Compares the published alerts with a model of each property's and list element's expected value.
 
@@ -77,6 +84,7 @@ class AlertMachine(RuleBasedStateMachine):
         expected: The value at which each of them has no finding.
         reasons: The end reasons that became true since the last healthy scan.
         alerted_levels: Severities alerted since a finding was last called resolved, oldest first.
+        alerted_values: The live values that were alerted, and have been drifted ever since.
         shown: Those that the last alert about them showed as drifted.
         redeployed: Those that were deployed after their acceptance. The template's value would end that.
         flapping: Those whose suppression was announced.
@@ -88,12 +96,16 @@ class AlertMachine(RuleBasedStateMachine):
         super().__init__()
         self.stack, self.totals = stack, totals
         totals["steps"] -= 1  # Invariants also run before the first step.
+        stack.live["Handler"] = stack.template["Handler"] = 0
+        stack.function_settings["Handler"] = "index.v0"
         self.expected = dict(self.stack.live)
+        self.alerted_values: dict[str, int] = {}
         self.reasons: dict[str, set[str]] = defaultdict(set)
         self.alerted_levels: dict[str, list[str]] = defaultdict(list)
         self.shown: set[str] = set()
         self.flapping: set[str] = set()
         self.redeployed: set[str] = set()
+        self.accepted_resources: set[str] = set()
         self.notices: list[str] = []
         self.rules_announced = False
         self.record_lost = self.had_rule = self.hid_critical = self.code_is_new = False
@@ -103,13 +115,22 @@ class AlertMachine(RuleBasedStateMachine):
         return name in self.stack.template and self.stack.live[name] != self.expected[name]
 
     def is_hidden(self, name: str) -> bool:
-        return (
-            LOCATIONS[name][0] == "Group" and self.stack.objects.get(self.stack.ignore_file) == IGNORE_GROUP
-        )
+        return PLACES[name][0] == "Group" and self.stack.objects.get(self.stack.ignore_file) == IGNORE_GROUP
 
     @invariant()
     def count_step(self) -> None:
         self.totals["steps"] += 1
+
+    @invariant()
+    def alerted_finding_is_open_while_its_value_is_live(self) -> None:
+        """A value stops being drifted if it is declared or accepted, or its resource leaves the stack."""
+        self.alerted_values = {
+            name: value
+            for name, value in self.alerted_values.items()
+            if self.stack.live[name] == value and self.is_drifted(name) and not self.is_hidden(name)
+        }
+        for name in () if self.record_lost else self.alerted_values:
+            assert self.get_tracked(name), f"{name} ended although its value is live"
 
     @rule(name=names, choice=choices, fault=st.none() | faults)
     def edit(self, name: str, choice: int, fault: str | None) -> None:
@@ -141,6 +162,8 @@ class AlertMachine(RuleBasedStateMachine):
 
     def set_live(self, name: str, value: int, fault: str | None) -> None:
         self.stack.live[name] = value
+        self.stack.function_settings["Handler"] = f"index.v{self.stack.live['Handler']}"
+        self.alerted_values.pop(name, None)
         if not self.is_drifted(name):
             self.reasons[name].add("resolved")
         if fault is not None:
@@ -209,8 +232,63 @@ class AlertMachine(RuleBasedStateMachine):
         return [
             (f.digest, f.first_seen, f.transitions)
             for f in findings
-            if (f.logical_id, f.path) == LOCATIONS[name]
+            if f.type and get_name(f.logical_id, f.path) == name
         ]
+
+    def alert_edit(self, name: str, *, by_event: bool) -> None:
+        self.healthy_scan()
+        self.keep_acceptances()
+        self.edit(name, 1, None)
+        self.scan(PLACES[name][0] if by_event else "", "")
+
+    def check_quiet(self, *, by_event: str = "") -> None:
+        """Scan twice after a step that changes nothing in AWS."""
+        for only in (by_event, ""):
+            self.scan(only, "")
+            self.alerted_finding_is_open_while_its_value_is_live()
+        self.healthy_scan()
+
+    @rule(name=names, by_event=st.booleans())
+    def upgrade(self, name: str, by_event: bool) -> None:
+        self.alert_edit(name, by_event=by_event)
+        self.stack.upgrade()
+        self.check_quiet()
+
+    @rule(by_event=st.booleans(), loses_snapshot=st.booleans())
+    def deploy_source_of_undeclared_value(self, by_event: bool, loses_snapshot: bool) -> None:
+        self.alert_edit("Handler", by_event=by_event)
+        self.stack.deploy_runtime(f"python3.{self.totals['scans']}")
+        if loses_snapshot and not self.is_drifted("Function") and self.expected["Function"] > 0:
+            for key in (SNAPSHOT, f"{SNAPSHOT}.backup"):
+                del self.stack.objects[self.stack.get_key(key)]
+        for name in ("Function", "Handler"):
+            self.reasons[name].add("overwritten")
+        self.check_quiet()
+        self.undo("Handler", "")
+
+    @rule(name=names, by_event=st.booleans(), scans_event=st.booleans())
+    def import_under_another_logical_id(self, name: str, by_event: bool, scans_event: bool) -> None:
+        resource = PLACES[name][0]
+        # Acceptances and the rule name the logical id.
+        if resource not in ("Group", *self.accepted_resources):
+            self.alert_edit(name, by_event=by_event)
+            is_imported = self.stack.logical_ids[resource] != resource
+            self.stack.logical_ids[resource] = resource if is_imported else f"{resource}Imported"
+            self.stack.deploy()
+            self.check_quiet(by_event=resource if scans_event else "")
+
+    @rule(name=st.sampled_from(["Queue", "Ssh", "Extra", "Own", "Cost"]), by_event=st.booleans())
+    def make_expected_value_unknown(self, name: str, by_event: bool) -> None:
+        resource, path = PLACES[name]
+        self.undo(name, None)
+        self.alert_edit(name, by_event=by_event)
+        if self.is_drifted(name) and self.stack.live[name] and resource not in self.accepted_resources:
+            self.stack.hide(name)
+            self.scan("", "")
+            self.alerted_finding_is_open_while_its_value_is_live()
+            del self.stack.overrides[resource][path.partition(".")[0]]
+            self.stack.deploy()
+            self.check_quiet()
 
     @precondition(lambda self: self.is_drifted("Queue"))
     @rule()
@@ -226,6 +304,7 @@ class AlertMachine(RuleBasedStateMachine):
     def accept(self, name: str) -> None:
         if self.is_drifted(name) and not self.is_hidden(name):
             self.stack.accept(name)
+            self.accepted_resources.add(PLACES[name][0])
             self.expected[name] = self.stack.live[name]
             self.reasons[name].add("accepted")
 
@@ -284,7 +363,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.record_lost |= fault in ("PutObject", "GetObject")
         for alert in self.stack.scan(only=only, fault=fault):
             self.totals["alerts"] += 1
-            self.receive(alert, {name for name in LOCATIONS if only in ("", LOCATIONS[name][0])})
+            self.receive(alert, {name for name in PLACES if only in ("", PLACES[name][0])})
         if self.stack.get_key(LEASE) in self.stack.objects:
             self.stack.wait(0.3)
 
@@ -294,8 +373,8 @@ class AlertMachine(RuleBasedStateMachine):
             return
         for entry in alert["closed"]:
             if entry["state"] == "ignored":
-                assert self.is_hidden(NAMES[entry["logicalId"], entry["path"]])
-            elif name := NAMES.get((entry["logicalId"], entry["path"])):
+                assert self.is_hidden(get_name(entry["logicalId"], entry["path"]))
+            elif name := entry["type"] and get_name(entry["logicalId"], entry["path"]):
                 assert not self.is_drifted(name), f"{name} is still drifted"
                 assert entry["state"] in self.reasons[name], f"{name} was not {entry['state']}"
                 self.alerted_levels[name].clear()
@@ -306,10 +385,12 @@ class AlertMachine(RuleBasedStateMachine):
         self.shown -= scope
         for entry in (*alert["findings"], *alert.get("unverified", ())):
             if entry["type"]:
-                name, severity = NAMES[entry["logicalId"], entry["path"]], entry["severity"]
+                name, severity = get_name(entry["logicalId"], entry["path"]), entry["severity"]
                 self.alerted_levels[name].append(severity if isinstance(severity, str) else severity["level"])
                 self.shown.add(name)
-        self.flapping |= {NAMES[e["logicalId"], e["path"]] for e in alert.get("flapping", ()) if e["type"]}
+                if "update" in entry and "live" in entry:
+                    self.alerted_values[name] = self.stack.live[name]
+        self.flapping |= {get_name(e["logicalId"], e["path"]) for e in alert.get("flapping", ()) if e["type"]}
         self.notices += [notice["kind"] for notice in alert.get("notices", ())]
         self.notices += [
             "findingHidden" for entry in alert.get("accepted", ()) if entry["severity"] == "critical"
@@ -322,13 +403,11 @@ class AlertMachine(RuleBasedStateMachine):
         document = ScanReport.model_validate_json(self.stack.objects[self.stack.response["report"]])
         assert not document.uncompared
         levels = {
-            NAMES[f.logical_id, format_path(f.path)]: f.severity.level
+            get_name(f.logical_id, format_path(f.path)): f.severity.level
             for f in document.findings
             if not f.suppression
         }
-        assert set(levels) == {
-            name for name in LOCATIONS if self.is_drifted(name) and not self.is_hidden(name)
-        }
+        assert set(levels) == {name for name in PLACES if self.is_drifted(name) and not self.is_hidden(name)}
         for name, level in levels.items():
             alerted_levels = self.alerted_levels[name] if self.record_lost else self.alerted_levels[name][-1:]
             assert any(SeverityLevel(sent).is_at_least(level) for sent in alerted_levels), (
@@ -336,7 +415,7 @@ class AlertMachine(RuleBasedStateMachine):
             )
             self.reasons[name].clear()
         if not self.record_lost:
-            assert self.shown & set(LOCATIONS) <= {*levels, *self.flapping}, "an end was not alerted"
+            assert self.shown <= {*levels, *self.flapping}, "an end was not alerted"
         if self.stack.objects.get(self.stack.ignore_file) != INVALID_RULES:
             assert self.had_rule == self.is_hidden("Ssh") or self.rules_announced
             self.had_rule, self.rules_announced = self.is_hidden("Ssh"), False
@@ -355,6 +434,7 @@ def test_last_alert_is_true_after_any_sequence(
     create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     totals: Counter[str] = Counter()
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
     run_state_machine_as_test(
         lambda: AlertMachine(create(monkeypatch), totals),  # type: ignore[arg-type]
         settings=settings(

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 import time
+from collections import defaultdict
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -17,10 +19,12 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.property_paths import iter_leaves
 from driftwarden.reports.history.lifecycle import mark_reverted
 from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage import keys
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.resources.registry import get_declaration
 from scan_stack.handler import handler
 from tests.handlers.alerts.memory_aws import (
     ACCOUNT,
@@ -43,6 +47,7 @@ HISTORY, LEASE = keys.build_history_key(STACK), keys.build_lease_key(STACK)
 SNAPSHOT, INDEX = keys.build_snapshot_key(STACK), keys.build_resource_index_key(STACK)
 LATEST = keys.build_latest_key(STACK)
 IGNORE_GROUP = b'[[ignore]]\nlogical_id = "Group"\npath = "*"\nreason = "being migrated"\n'
+HIDDEN = "***"
 LOCATIONS = {
     "Queue": ("Queue", "VisibilityTimeout"),
     "Function": ("Function", "CodeSha256"),
@@ -89,7 +94,13 @@ def _build_properties(logical_id: str, values: dict[str, int]) -> dict[str, Any]
 
 
 class WatchedStack(MemoryAws):
-    """The actions of cdkd, people and the scheduler. `template` has the declared form of `live`."""
+    """The actions of cdkd, people and the scheduler.
+
+    Attributes:
+        template: The declared form of `live`.
+        logical_ids: The present logical id of each resource in `TYPES`.
+        overrides: Other declared properties, by resource. `HIDDEN` in them is a NoEcho parameter.
+    """
 
     id = STACK
     ignore_file = IGNORE_FILE
@@ -101,7 +112,10 @@ class WatchedStack(MemoryAws):
         self.template = dict(self.live)
         queue_url = f"https://sqs.us-east-1.amazonaws.com/{ACCOUNT}/orders"
         self.physical_ids = {"Queue": queue_url, "Group": "sg-1", "Function": "worker", "Role": "worker"}
+        self.logical_ids = {name: name for name in TYPES}
+        self.overrides: dict[str, dict[str, Any]] = defaultdict(dict)
         self.response: dict[str, Any] = {}
+        self._monkeypatch = monkeypatch
         self._counter = 0
         self.deploy()
 
@@ -131,15 +145,53 @@ class WatchedStack(MemoryAws):
         self.apply(declared)
         self.save_state()
 
+    def locate(self, name: str) -> tuple[str, str]:
+        """Return the present logical id and the path of a value in `live`."""
+        resource, path = LOCATIONS[name]
+        return self.logical_ids[resource], path
+
+    def hide(self, name: str) -> None:
+        """Deploy a template that takes a live value from a NoEcho parameter."""
+        resource, path = LOCATIONS[name]
+        prop = path.partition(".")[0]
+        declared: Any = HIDDEN
+        if "." in path:
+            (element,) = _build_properties(resource, dict.fromkeys(self.live, 0) | {name: self.live[name]})[
+                prop
+            ]
+            field = {"SecurityGroupIngress": "CidrIp", "Policies": "PolicyDocument", "Tags": "Value"}.get(
+                prop
+            )
+            others = _build_properties(resource, self.template | {name: 0})[prop]
+            declared = [*others, element | {field: HIDDEN} if field else HIDDEN]
+        self.overrides[resource][prop] = declared
+        self.save_state()
+
+    def deploy_runtime(self, runtime: str) -> None:
+        """Deploy a property from which `Handler` is made to derive, as a database's IOPS do from its size."""
+        declaration: Any = get_declaration(TYPES["Function"])
+        self._monkeypatch.setitem(declaration.derived_from, "Handler", ("Runtime",))
+        self.overrides["Function"]["Runtime"] = self.function_settings["Runtime"] = runtime
+        self.deploy()
+
+    def upgrade(self) -> None:
+        """Run later scans as another release."""
+        version = f"next-{self._counter}"
+        for name, module in list(sys.modules.items()):
+            if name.startswith("driftwarden.") and hasattr(module, "__version__"):
+                self._monkeypatch.setattr(module, "__version__", version)
+
     def apply(self, declared: dict[str, int]) -> None:
         self.live |= {name: value for name, value in declared.items() if self.template.get(name) != value}
         self.template |= declared
 
     def build_template(self) -> dict[str, dict[str, Any]]:
         """Return the properties by logical id. Like the CDK, omit empty lists."""
-        names = [name for name in TYPES if name != "Queue" or name in self.template]
+        names = [name for name in self.logical_ids if name != "Queue" or name in self.template]
         return {
-            name: {k: v for k, v in _build_properties(name, self.template).items() if v} for name in names
+            name: {k: v for k, v in _build_properties(name, self.template).items() if v}
+            | self.overrides[name]
+            for name in names
         }
 
     def save_state(self, *, capture: bool = True) -> None:
@@ -147,7 +199,10 @@ class WatchedStack(MemoryAws):
         resources = {}
         for name, properties in self.build_template().items():
             observed = {k: v for k, v in _build_properties(name, self.live).items() if k != "Code"}
-            resources[name] = {
+            secrets = [list(path) for path, leaf in iter_leaves(properties) if leaf == HIDDEN]
+            observed |= {str(path[0]): properties[str(path[0])] for path in secrets}
+            resources[self.logical_ids[name]] = {
+                **({"noEchoLeaves": secrets} if secrets else {}),
                 "resourceType": TYPES[name],
                 "physicalId": self.physical_ids[name],
                 "properties": properties,
@@ -167,7 +222,11 @@ class WatchedStack(MemoryAws):
             aws_request_id=f"scan-{self._counter}",
             get_remaining_time_in_millis=lambda: 900_000,
         )
-        touched = [{"logicalId": only, "at": datetime.now(UTC).isoformat()}] if only else []
+        touched = (
+            [{"logicalId": self.logical_ids.get(only, only), "at": datetime.now(UTC).isoformat()}]
+            if only
+            else []
+        )
         with suppress(DriftwardenError):
             self.response = handler(
                 {
@@ -189,7 +248,7 @@ class WatchedStack(MemoryAws):
             "--strict",
             "--accept",
             "--only",
-            ":".join(LOCATIONS[name]),
+            ":".join(self.locate(name)),
             "-y",
             *self.options,
             *options,
@@ -203,7 +262,7 @@ class WatchedStack(MemoryAws):
         bucket, now = ReportBucket(get_default_clients(), "reports"), format_timestamp(datetime.now(UTC))
         stored = load_history(bucket, self.id)
         if stored.history.open_findings:
-            update_history(bucket, self.id, stored, lambda old: mark_reverted(old, {LOCATIONS[name]}, now))
+            update_history(bucket, self.id, stored, lambda old: mark_reverted(old, {self.locate(name)}, now))
 
     def lock(self) -> None:
         now = int(time.time() * 1000)
@@ -243,10 +302,14 @@ class WatchedCloudFormationStack(WatchedStack):
         monkeypatch.setenv("CONTROL_BUCKET", "control")
 
     def save_state(self, *, capture: bool = True) -> None:
+        template = json.loads(json.dumps(self.build_template()).replace(f'"{HIDDEN}"', '{"Ref": "Hidden"}'))
         resources = {
-            n: (TYPES[n], self.physical_ids[n], values) for n, values in self.build_template().items()
+            self.logical_ids[n]: (TYPES[n], self.physical_ids[n], values) for n, values in template.items()
         }
-        for name, entry in self.api.deploy("Shop", resources).template["Resources"].items():
+        parameters = {"Hidden": "****"} if "Hidden" in str(template) else {}
+        for name, entry in (
+            self.api.deploy("Shop", resources, parameters=parameters).template["Resources"].items()
+        ):
             entry["Metadata"] = {"aws:cdk:path": f"Shop/{name}/Resource"}
         self.set_status(self.status)
 

@@ -16,6 +16,7 @@ from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
 from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 from driftwarden.secrets.redact import Redactor
+from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
 from tests.support.report_fixtures import (
     destinations,
@@ -59,8 +60,12 @@ class SinkHarness:
         self, *findings: ScannedResource, after: timedelta = timedelta(hours=1), **more: Any
     ) -> PublishResult:
         self.now += after
-        return self.publisher.publish(
-            self.document(*findings, finished=self.now, **more), None, self.dispatcher
+        return publish_report(
+            self.publisher,
+            self.destinations.bucket,
+            self.document(*findings, finished=self.now, **more),
+            None,
+            self.dispatcher,
         )
 
     def get_hub_findings(self) -> list[dict[str, Any]]:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -20,6 +21,7 @@ from driftwarden.reports.history import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.scan.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor
+from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
 
 Factory = Callable[..., Any]
@@ -29,7 +31,8 @@ NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)
 
 @pytest.fixture
 def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    return ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor).publish
+    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
+    return partial(publish_report, publisher, destinations.bucket)
 
 
 def _receive_alerts(destinations: SimpleNamespace) -> list[dict[str, Any]]:

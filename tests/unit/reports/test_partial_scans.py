@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -15,6 +16,7 @@ from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history import store as history_store
 from driftwarden.secrets.redact import Redactor
+from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
 from tests.unit.reports.timelines import (
     HOUR,
@@ -120,7 +122,8 @@ def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
 
 @pytest.fixture
 def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    return ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor).publish
+    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
+    return partial(publish_report, publisher, destinations.bucket)
 
 
 @pytest.fixture

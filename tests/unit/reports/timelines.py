@@ -21,6 +21,7 @@ from driftwarden.reports.history.alert_policy import (
 from driftwarden.reports.history.evidence import ScanEvidence
 from driftwarden.reports.history.lifecycle import apply_scan
 from driftwarden.reports.history.model import FindingHistory
+from tests.support.alerts import assume_ends
 from tests.support.report_builders import ScannedResource, make_resource
 
 Factory = Callable[..., Any]
@@ -54,7 +55,7 @@ class ScanTimeline:
         return self.apply(document, alert_fails=alert_fails)
 
     def apply(self, document: ScanReport, *, alert_fails: bool = False) -> AlertableChanges:
-        evidence, now = ScanEvidence(document), document.finished_at
+        evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
         history = apply_scan(self.history, evidence)
         changes = find_alertable_changes(
             history, now, deploying=bool(document.during_deployment), is_in_scope=evidence.is_in_scope

@@ -13,15 +13,12 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import Wildcard, format_path, parse_path
 from driftwarden.core.model import Acceptance, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import ResourceSnapshot
-from driftwarden.scan.snapshots.hashing import create_hasher
+from tests.support.captures import ScannerMemory
 from tests.support.scanners import make_record, scan_offline
 
 GROUP, BALANCER = "EC2::SecurityGroup", "ElasticLoadBalancingV2::LoadBalancer"
 MANAGED = "arn:aws:iam::aws:policy/"
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
-NOW = "2026-01-01T00:00:00Z"
 
 
 def rule(port: int, cidr: str = "0.0.0.0/0") -> dict[str, Any]:
@@ -76,7 +73,7 @@ class Scanner:
 
     def __init__(self, type_name: str) -> None:
         self._type_name = type_name
-        self._snapshot: ResourceSnapshot | None = None
+        self._memory = ScannerMemory()
 
     def scan(self, declared: Any, observed: Any, live: Any) -> dict[str, Any]:
         record = make_record(self._type_name, declared, observed)
@@ -84,9 +81,7 @@ class Scanner:
         return {path: finding.live for path, finding in found.items()}
 
     def _compare(self, scanner: Any, results: Any) -> Any:
-        differ = SnapshotDiffer(scanner=scanner, hasher=create_hasher(b"key"), now=NOW)
-        result, self._snapshot = differ.diff(results[0], self._snapshot)
-        return [result]
+        return [self._memory.compare(scanner, results[0])]
 
 
 @given(st.lists(st.text() | st.text('*."\\[]u0 \n') | st.integers(0, 999), max_size=4).map(tuple))
@@ -108,7 +103,9 @@ def test_element_is_ignored_selected_and_accepted_alone(path: str, is_captured: 
         other
     ]
     assert [*scan(record, live, only=ResourceSelector.parse([f"It:{path}"]))] == [path]
-    acceptance = Acceptance(path=parse_path(path), value=added, accepted_by="me", accepted_at=NOW)
+    acceptance = Acceptance(
+        path=parse_path(path), value=added, accepted_by="me", accepted_at="2026-01-01T00:00:00Z"
+    )
     assert [*scan(replace(record, acceptances=(acceptance,)), live)] == [other]
 
 

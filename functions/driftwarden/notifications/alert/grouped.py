@@ -147,7 +147,7 @@ def _format_topic(cause: Cause) -> str:
 def _format_heading(group: Sequence[Update]) -> str:
     """Format `HIGH: SQS::Queue Policy in 8 stacks of 2 accounts, with 2 different values: reason`."""
     cause, finding = group[0].cause, group[0].finding
-    level = f"Was {cause.level}" if cause.kind == "ended" else cause.level.upper()
+    level = f"Was {cause.level}" if cause.is_over else cause.level.upper()
     values = len({update.variant for update in group}) if cause.kind in ("drift", "accepted") else 1
     variants = f", with {values:,} different values" if values > 1 and _list_stacks(group)[1:] else ""
     reason = finding and (finding.end_reason if cause.kind == "ended" else finding.reason)
@@ -221,14 +221,16 @@ def _build_attributes(message: Message) -> dict[str, str | list[str]]:
     kind = min((cause.kind for cause in causes), key=_KINDS.index)
     remaining = [f for history in stacks for f in history.open_findings if f.is_drift]
     statuses = {INCOMPLETE if f.logical_id == COVERAGE_GAP_ID else DRIFTED for f in remaining}
-    levels = {cause.level for cause in causes if cause.kind not in ("ended", "failed", "incomplete")}
+    levels = {
+        cause.level for cause in causes if not cause.is_over and cause.kind not in ("failed", "incomplete")
+    }
     values = {
         "stack": [history.stack for history in stacks],
         "region": [history.region for history in stacks],
         "account": [history.account for history in stacks],
         "source": [history.source.value for history in stacks],
         "owner": [message.owner] if message.owner else [history.owner for history in stacks],
-        "kind": ["resolved" if kind == "ended" and not remaining else kind],
+        "kind": ["resolved" if all(cause.is_over for cause in causes) and not remaining else kind],
         "severity": [level.value for level in SeverityLevel if level in levels][:1],
         "change": [_get_change(message, kind)],
         "exitStatus": [str(min(statuses, default=CLEAN))],

@@ -77,7 +77,8 @@ class AlertSummary:
             return "drift" if self.drift else "incomplete"
         if changes.accepted or changes.notices:
             return "accepted" if changes.accepted else "notice"
-        return "resolved" if self.exit_status == CLEAN else "ended"
+        is_over = self.exit_status == CLEAN and not any(finding.remains_live for finding in changes.closed)
+        return "resolved" if is_over else "ended"
 
     @property
     def level(self) -> SeverityLevel | None:
@@ -86,6 +87,7 @@ class AlertSummary:
         findings = (
             *changes.listed,
             *changes.accepted,
+            *(finding for finding in changes.closed if finding.remains_live),
             *(self.unverified if self.kind == "destroyed" else ()),
         )
         levels = {*(f.level for f in findings if f.type), *(notice.severity for notice in changes.notices)}

@@ -127,7 +127,9 @@ def _describe_uncompared(entry: Mapping[str, Any]) -> _Item:
 def _describe_ended(entry: Mapping[str, Any]) -> _Item:
     if not entry["type"]:
         return _Item(f"{entry['reason'].capitalize()}.")
-    return _describe(entry, entry["path"], f"Ended (was {entry['severity']}): {entry['reason']}.")
+    level = entry["severity"]
+    label = f"{level.upper()}, not fixed" if "remainsLive" in entry else f"Ended (was {level})"
+    return _describe(entry, entry["path"], f"{label}: {entry['reason']}.")
 
 
 def _describe(entry: Mapping[str, Any], change: str, rating: str) -> _Item:

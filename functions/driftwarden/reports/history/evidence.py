@@ -1,4 +1,4 @@
-"""Determines why a scan no longer reports a finding. A finding closes only if the scan confirms it."""
+"""What a scan shows about the findings of a history. `scan/open_findings/` has proved their ends."""
 
 from __future__ import annotations
 
@@ -6,19 +6,19 @@ import hashlib
 import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cached_property
-from typing import Any, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
-from driftwarden.core.findings import Finding, Gap, GapCause, Suppression, SuppressionKind
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import Finding, GapCause, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import (
     NO_OTHER_STACKS,
-    UNKNOWN,
     Acceptance,
     NotComparedCause,
     OtherStacks,
@@ -26,23 +26,24 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
 )
-from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import (
     COVERAGE_GAP_ID,
+    END_REASONS,
     SCAN_FAILURE_ID,
-    Expectation,
+    FindingEnd,
     FindingState,
     TrackedFinding,
 )
 from driftwarden.resources.registry import find_parent_type
-from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.redact import Redactor
 
 T = TypeVar("T")
+
+_MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,29 +54,29 @@ class ScanInputs:
         records: The stack's resources by logical id.
         rules: The rules of the ignore file; None if they could not be read or recorded.
         used_rules: Those that matched.
-        ignores_undeclared: Whether the `undeclared` setting is `ignore`.
         lacks_acceptances: Whether the accepted values could not be loaded.
         next_scan_within: The longest time until the next scan.
         revision: The stack's revision.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
-        read_live_value: Reads the redacted value at a logical id and path again, or returns UNKNOWN.
+        ends: How findings of the history ended, by key.
+        is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
     records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
     other_stacks: OtherStacks = NO_OTHER_STACKS
     rules: tuple[FileRule, ...] | None = None
     used_rules: Sequence[FileRule] = ()
-    ignores_undeclared: bool = False
     lacks_acceptances: bool = False
     next_scan_within: timedelta = timedelta()
     revision: str = ""
     services: Mapping[str, str] = field(default_factory=dict)
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
-    read_live_value: Callable[[str, Path], Any] = lambda _logical_id, _path: UNKNOWN
+    ends: Mapping[str, FindingEnd] = field(default_factory=dict)
+    is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 
-class _PathIndex(Generic[T]):
+class PathIndex(Generic[T]):
     """Finds the items of a resource that are at, around or inside a path, without searching all of them."""
 
     def __init__(self, items: Iterable[tuple[str, Path, T]]) -> None:
@@ -87,6 +88,7 @@ class _PathIndex(Generic[T]):
                 self._inside[logical_id, *path[:length]].append(item)
 
     def find(self, logical_id: str, resource_type: str, path: Path) -> Iterator[T]:
+        """Yield the items that overlap a path, or a child collection with the same content."""
         for candidate in (path, *_iter_aliases(resource_type, path)):
             for length in range(len(candidate) + 1):
                 yield from self._at.get((logical_id, *candidate[:length]), ())
@@ -101,9 +103,6 @@ class ScanEvidence:
         self.inputs = inputs or ScanInputs()
         self._resources = {resource.logical_id: resource for resource in document.resources}
         self._causes = {resource.cause for resource in document.uncompared}
-        self._attachments: dict[tuple[str, str], str] = {}
-        self._deployments: dict[str, str] = {}
-        self._expectations: dict[Expectation, Expectation] = {}
 
     def was_compared(self, logical_id: str, path: Path = ()) -> bool:
         """Return whether the scan could have seen a difference at a path of a resource."""
@@ -114,7 +113,7 @@ class ScanEvidence:
             is_listed = bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
             return is_listed or self.document.destroyed or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
         is_read = resource.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)
-        if not is_read or (path and any(_hides(gap, path) for gap in resource.gaps)):
+        if not is_read or (path and any(gap.hides(path) for gap in resource.gaps)):
             return False
         if resource.cause is NotComparedCause.READ_FAILED and not resource.list_gaps(GapCause.UNLISTED):
             return False
@@ -135,32 +134,13 @@ class ScanEvidence:
             is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
             if finding.state is FindingState.IGNORED:
                 return is_ignored
-            return self._is_absent(finding) and not lacks_snapshot and not is_ignored
+            is_absent = finding.key in self.inputs.ends or self._is_absent(finding)
+            return is_absent and not lacks_snapshot and not is_ignored
         return (
             self.document.covers(finding.logical_id)
             or (finding.logical_id == SCAN_FAILURE_ID and self.document.error is not None)
             or (finding.logical_id == COVERAGE_GAP_ID and bool(self._causes))
         )
-
-    def get_expectation(self, logical_id: str, path: Path) -> Expectation | None:
-        """Return digests of the sources of a path's expected value, or None for an unknown resource."""
-        if (record := self.inputs.records.get(logical_id)) is None:
-            return None
-        accepted = list(self._acceptances.find(logical_id, record.resource_type, path))
-        expectation = Expectation(
-            resource=self._digest(record.physical_id),
-            declared=digest_declaration(record, path),
-            deployment=self._digest_deployment(record),
-            attachments=self._digest_attachments(record, str(path[0])) if path else "",
-            captured=digest_declaration(replace(record, properties=record.observed or {}), path),
-            accepted=self._digest(repr(accepted)) if accepted else "",
-            snapshot=self.document.snapshot_id,
-            has_capture=record.observed is not None,
-            has_hash=self._has_hash(logical_id, path),
-            ignores_undeclared=self.inputs.ignores_undeclared,
-        )
-        # The children of a collection share one object.
-        return self._expectations.setdefault(expectation, expectation)
 
     def get_suppression(self, finding: TrackedFinding, state: FindingState) -> Suppression | None:
         """Return the redacted rule or acceptance that closed a finding with this state, if any."""
@@ -184,22 +164,30 @@ class ScanEvidence:
         reported = self._find_reported(finding)
         return next((other for other in reported if other.suppression and other.suppression.managed_by), None)
 
-    def explain_absence(self, finding: TrackedFinding) -> FindingState:
-        """Return the new state of an open or ignored finding that is now missing or suppressed."""
+    def find_end(self, finding: TrackedFinding) -> FindingEnd | None:
+        """Return the end of an open or ignored finding that is now missing or suppressed, if it is proved."""
         if SuppressionKind.RULE in self._find_suppressions(finding):
-            return FindingState.IGNORED
-        if not self._is_absent(finding):
-            return FindingState.UNKNOWN
-        if not finding.type:
-            return FindingState.RESOLVED
-        now = self.get_expectation(finding.logical_id, parse_path(finding.path)) or Expectation()
-        before = finding.expectation or now
-        if now != before and (self.document.during_deployment or self._has_changing_owner(finding)):
+            return FindingEnd(FindingState.IGNORED)
+        lacks_acceptance = (
+            self.inputs.lacks_acceptances and finding.expectation and finding.expectation.accepted
+        )
+        if lacks_acceptance or not self.was_compared(finding.logical_id):
+            return None
+        if not finding.type or self.find_routine(finding):
+            return FindingEnd(FindingState.RESOLVED)
+        removal = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
+        end = removal if self.document.destroyed else self.inputs.ends.get(finding.key)
+        if end is None or end == FindingEnd(FindingState.RESOLVED):
+            return end
+        if self.document.during_deployment or self._has_changing_owner(finding):
             # A running deployment saves incomplete states, and may still roll back.
-            return FindingState.UNKNOWN
-        if finding.logical_id not in self._resources:
-            return FindingState.REMOVED
-        return self._compare_expectations(finding, before, now)
+            return None
+        return self._check_departure(finding, end) if end.remains_live and not end.note else end
+
+    def _check_departure(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
+        """A deployment can retain the resource that it removes or replaces, or fail to delete it."""
+        note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
+        return FindingEnd(end.state) if self.inputs.is_deleted(finding) else end._replace(note=note)
 
     def _find_reported(self, finding: TrackedFinding) -> Iterator[Finding]:
         return self._findings.find(finding.logical_id, finding.type, parse_path(finding.path))
@@ -209,57 +197,11 @@ class ScanEvidence:
         return {item.kind: item for item in found if item and not item.managed_by}
 
     def _is_absent(self, finding: TrackedFinding) -> bool:
-        """Return whether the path was compared, and no unsuppressed finding is around or inside it."""
-        if self.inputs.lacks_acceptances and finding.expectation and finding.expectation.accepted:
-            return False
+        """Return whether a closed finding is unreported, and no gap that the user can clear could hide it."""
+        resource = self._resources.get(finding.logical_id)
+        path = parse_path(finding.path) if resource and is_incomplete(resource) else ()
         is_reported = any(not other.suppression for other in self._find_reported(finding))
-        path, before = parse_path(finding.path), finding.expectation or Expectation()
-        had_hash = before.has_hash and before.snapshot == self.document.snapshot_id
-        if (finding.from_snapshot or had_hash) and self._has_hash(finding.logical_id, path):
-            path = ()  # The snapshot compares the declared values that are unknown or masked.
         return not is_reported and self.was_compared(finding.logical_id, path)
-
-    def _has_hash(self, logical_id: str, path: Path) -> bool:
-        resource = self._resources.get(logical_id)
-        return resource is not None and overlaps(path, resource.hashed_paths)
-
-    def _compare_expectations(
-        self, finding: TrackedFinding, before: Expectation, now: Expectation
-    ) -> FindingState:
-        if now.resource != before.resource:
-            return FindingState.REPLACED
-        suppressions = self._find_suppressions(finding)
-        if now.accepted not in ("", before.accepted) or (
-            SuppressionKind.ACCEPTANCE in suppressions and not before.accepted
-        ):
-            return FindingState.ACCEPTED
-        if (
-            now.ignores_undeclared
-            and not before.ignores_undeclared
-            and (finding.from_snapshot or not now.declared)
-        ):
-            return FindingState.IGNORED
-        if SuppressionKind.OTHER_STACK in suppressions:
-            is_redeclared = now.attachments != before.attachments
-            return self._check_declared(
-                finding, FindingState.OVERWRITTEN if is_redeclared else FindingState.RESOLVED
-            )
-        return self._explain_deployment(finding, before, now)
-
-    def _explain_deployment(
-        self, finding: TrackedFinding, before: Expectation, now: Expectation
-    ) -> FindingState:
-        if now.declared not in ("", before.declared):
-            return self._check_declared(finding)
-        # Once cdkd has captured an undeclared edit, only the snapshot knows the earlier value.
-        is_recaptured = (now.captured, now.has_capture) != (before.captured, before.has_capture)
-        has_snapshot = not self.document.snapshot_reset and before.snapshot in ("", now.snapshot)
-        if (finding.from_snapshot or (is_recaptured and not now.declared)) and not has_snapshot:
-            return FindingState.UNKNOWN
-        if now.attachments not in ("", before.attachments):
-            return self._check_declared(finding)
-        is_updated = before.deployment not in ("", now.deployment)
-        return FindingState.OVERWRITTEN if is_updated else FindingState.RESOLVED
 
     def _has_changing_owner(self, finding: TrackedFinding) -> bool:
         """Return whether a deployment is running in another stack that attaches to the finding's property."""
@@ -268,75 +210,20 @@ class ScanEvidence:
         owners = find_foreign_attachments(record, str(path[0]), stacks) if record and path else ()
         return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
 
-    def _check_declared(
-        self, finding: TrackedFinding, otherwise: FindingState = FindingState.OVERWRITTEN
-    ) -> FindingState:
-        """The live value matches a declaration. That kept the edit only if the value is the same."""
-        live = self.inputs.read_live_value(finding.logical_id, parse_path(finding.path))
-        is_kept = live is UNKNOWN or digest_live_value(live) == finding.digest
-        return FindingState.DECLARED if is_kept else otherwise
-
-    def _digest_deployment(self, record: ResourceState) -> str:
-        if record.logical_id not in self._deployments:
-            declared = {name: digest_declaration(record, (name,)) for name in record.properties}
-            self._deployments[record.logical_id] = digest_value([declared, self._digest(record.stack_tags)])
-        return self._deployments[record.logical_id]
-
-    def _digest_attachments(self, record: ResourceState, name: str) -> str:
-        """Digest the resources in any stack that attach to a property or child collection of `record`."""
-        if not isinstance(record.properties.get(name, []), list):
-            return ""
-        if (key := (record.logical_id, name)) not in self._attachments:
-            service = record.resource_type.rpartition("::")[0] + "::"
-            attached = {
-                other.logical_id: other.properties
-                for identifier in (record.physical_id, str(record.attributes.get("Arn")))
-                for other in self._referrers.get(identifier, ())
-                if other is not record and other.resource_type.startswith(service)
-            }
-            for foreign in find_foreign_attachments(record, name, self.inputs.other_stacks):
-                attached[f"{foreign.stack.name}/{foreign.logical_id}"] = foreign.properties
-            self._attachments[key] = self._digest(attached) if attached else ""
-        return self._attachments[key]
+    @cached_property
+    def _findings(self) -> PathIndex[Finding]:
+        return PathIndex((finding.logical_id, finding.path, finding) for finding in self.document.findings)
 
     @cached_property
-    def _findings(self) -> _PathIndex[Finding]:
-        return _PathIndex((finding.logical_id, finding.path, finding) for finding in self.document.findings)
-
-    @cached_property
-    def _acceptances(self) -> _PathIndex[Acceptance]:
+    def _acceptances(self) -> PathIndex[Acceptance]:
         records = self.inputs.records.values()
-        return _PathIndex((record.logical_id, a.path, a) for record in records for a in record.acceptances)
-
-    @cached_property
-    def _referrers(self) -> Mapping[str, list[ResourceState]]:
-        referrers = defaultdict(list)
-        for record in self.inputs.records.values():
-            for text in _iter_top_level_strings(record):
-                referrers[text].append(record)
-        return referrers
-
-    def _digest(self, value: Any) -> str:
-        return digest_value(to_json_value(self.inputs.redactor.redact(value)))
+        return PathIndex((record.logical_id, a.path, a) for record in records for a in record.acceptances)
 
 
 def digest_live_value(value: Any) -> str:
     """Digest a redacted value. The expected value has no part in it, so a deploy cannot change a finding."""
     text = strip_fingerprints(json.dumps(to_json_value(value), sort_keys=True))
     return hashlib.sha256(text.encode()).hexdigest()[:32]
-
-
-def _hides(gap: Gap, path: Path) -> bool:
-    """A field that no read returns is no part of a finding on the list or object around it."""
-    if gap.cause is GapCause.UNRETURNED and not gap.fixable:
-        return is_within(path, [gap.path])
-    is_code = (path, gap.path) == (("CodeSha256",), ("Code",))
-    return overlaps(path, [gap.path]) or (is_code and gap.fixable)
-
-
-def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:
-    for value in record.properties.values():
-        yield from (item for item in (value if isinstance(value, list) else [value]) if isinstance(item, str))
 
 
 def _iter_aliases(resource_type: str, path: Path) -> Iterator[Path]:

@@ -4,20 +4,18 @@ A finding is identified by account, region, stack, logical id and property path.
 compared, its state becomes unknown, never resolved.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Finding, Source, SuppressionKind, counts_as_drift
-from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.findings import SuppressionKind
+from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
-from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
+from driftwarden.reports.history.conversion import convert_finding, extract_findings
 from driftwarden.reports.history.coverage import track_coverage
 from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
 from driftwarden.reports.history.last_scan import summarize_scan
@@ -27,17 +25,15 @@ from driftwarden.reports.history.model import (
     EVENT_HISTORY_LAG,
     FLAPPING_THRESHOLD,
     FLAPPING_WINDOW,
-    SCAN_FAILURE_ID,
     FindingHistory,
     FindingState,
     TrackedFinding,
 )
+from driftwarden.reports.history.moves import move_findings
 from driftwarden.reports.history.notices import track_notices
 from driftwarden.reports.history.reverts import check_reverts
 from driftwarden.reports.history.rules import track_rules
 from driftwarden.reports.history.schedule import track_schedule
-from driftwarden.reports.history.variants import digest_variant, list_other_accounts
-from driftwarden.version import __version__
 
 MAX_TRACKED_FINDINGS: Final = 5_000
 
@@ -49,6 +45,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
     unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped once their end was sent.
     """
     document = evidence.document
+    before = move_findings(before, document)
     now, max_hold = document.finished_at, MAX_DEFERRAL - evidence.inputs.next_scan_within
     previous = {finding.key: finding for finding in before.findings}
     if before.destroyed_at and not document.destroyed:
@@ -56,7 +53,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         previous = {key: replace(finding, last_alerted=None) for key, finding in previous.items()}
     seen = {
         finding.key: _update_present(previous.get(finding.key), finding, now, before)
-        for finding in _extract_findings(evidence)
+        for finding in extract_findings(document)
         if not _requires_full_scan(previous.get(finding.key), document)
     }
     if not (before.state_uri or document.is_partial):
@@ -222,6 +219,7 @@ def _update_present(
     finding = replace(finding, edited_after=history.get_read_time(finding.logical_id))
     if previous is None:
         return finding
+    finding = _keep_evidence(finding, previous if previous.is_open else None)
     previous = _expire_flapping(previous, now)
     state, since, transitions = FindingState.PERSISTING, previous.since, previous.transitions
     if not previous.is_open:
@@ -257,15 +255,30 @@ def _update_present(
     )
 
 
+def _keep_evidence(finding: TrackedFinding, previous: TrackedFinding | None) -> TrackedFinding:
+    """A scan during a deployment can see any step of it, so the evidence of the scan before it is kept."""
+    if not (previous and finding.observation and finding.observation.is_provisional):
+        return finding
+    names = ("expectation", "observation", "from_snapshot")
+    return replace(finding, **{name: getattr(previous, name) for name in names})
+
+
 def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -> TrackedFinding:
     previous = _expire_flapping(previous, now)
     update: dict[str, Any] = {}
-    state = previous.state if previous.state in END_REASONS else evidence.explain_absence(previous)
-    if state is FindingState.UNKNOWN:
+    if previous.state in END_REASONS:
+        # Its resource is back in the stack, and the scan has proof.
+        end = evidence.inputs.ends.get(previous.key)
+        is_settled = end and end.state is not previous.state and not previous.alerted
+        return (
+            replace(previous, remains_live=False) if is_settled and end and not end.remains_live else previous
+        )
+    if (end := evidence.find_end(previous)) is None:
         # An unchecked finding may be unchanged, so it keeps its age, and an ignored one stays ignored.
-        update["state"] = state if previous.is_open else previous.state
-    elif state is not previous.state:
+        update["state"] = FindingState.UNKNOWN if previous.is_open else previous.state
+    elif (state := end.state) is not previous.state:
         update |= {"state": state, "since": now, "transitions": (*previous.transitions, now)}
+        update |= {"end_note": end.note, "remains_live": end.remains_live}
         update["suppression"] = evidence.get_suppression(previous, state)
         if state is FindingState.IGNORED and not update["suppression"]:
             # The operator changed the `undeclared` setting. The finding is new again once that is undone.
@@ -278,47 +291,6 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
     return replace(previous, **update)
 
 
-def _extract_findings(evidence: ScanEvidence) -> Iterator[TrackedFinding]:
-    document = evidence.document
-    if document.destroyed:
-        return
-    if document.error is not None:
-        yield _create_finding(
-            document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class, type=""
-        )
-        return
-    if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
-        yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
-    yield from (_convert_finding(finding, evidence) for finding in sort_findings(document.findings))
-
-
-def _convert_finding(finding: Finding, evidence: ScanEvidence) -> TrackedFinding:
-    document = evidence.document
-    return _create_finding(
-        document,
-        finding.logical_id,
-        format_path(finding.path),
-        finding.severity.level,
-        finding.live,
-        type=finding.resource_type,
-        masked_id=finding.masked_id,
-        construct_path=document.get_identifiers(finding).get("constructPath", ""),
-        kind=finding.kind,
-        revertible=finding.revertible,
-        is_drift=counts_as_drift(finding, document.policy),
-        expectation=None
-        if finding.suppression
-        else evidence.get_expectation(finding.logical_id, finding.path),
-        rule=finding.severity.rule,
-        reason=finding.severity.reason,
-        variant=digest_variant(finding, document),
-        other_accounts=list_other_accounts(finding, document.account),
-        awaits_deployment=finding.awaits_deployment,
-        from_snapshot=finding.source is Source.SNAPSHOT,
-        suppression=finding.suppression,
-    )
-
-
 def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
     """List the accepted and ignored findings. One that the scan could not check stays in the list."""
     document, previous = evidence.document, {finding.key: finding for finding in before.suppressed}
@@ -329,41 +301,16 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
     for reported in document.findings:
         findings.pop(key := document.get_key(reported), None)
         if reported.suppression and reported.suppression.is_exception:
-            finding = _convert_finding(reported, evidence)
+            finding = convert_finding(reported, document)
             origin, is_rule = origins.get(key, finding), reported.suppression.kind is SuppressionKind.RULE
             findings[key] = replace(
-                finding,
+                _keep_evidence(finding, origins.get(key)),
                 state=FindingState.IGNORED if is_rule else FindingState.ACCEPTED,
                 first_seen=origin.first_seen,
                 since=previous.get(key, finding).since,
                 who=origin.who if origin.digest == finding.digest else None,
             )
     return sorted(findings.values(), key=lambda finding: finding.level.rank)[:MAX_TRACKED_FINDINGS]
-
-
-def _create_finding(
-    document: ScanReport,
-    logical_id: str,
-    path: str,
-    level: SeverityLevel,
-    content: Any,
-    **fields: Any,
-) -> TrackedFinding:
-    now = document.finished_at
-    return TrackedFinding(
-        key=compute_finding_key(document.stack_id, logical_id, path),
-        logical_id=logical_id,
-        path=path,
-        level=level,
-        digest=digest_live_value(content),
-        state=FindingState.NEW,
-        first_seen=now,
-        last_seen=now,
-        since=now,
-        scan_id=document.scan_id,
-        release=__version__,
-        **fields,
-    )
 
 
 def _expire_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:

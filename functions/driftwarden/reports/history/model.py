@@ -3,10 +3,11 @@
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from enum import StrEnum
-from typing import Annotated, Any, ClassVar, Final, Literal
+from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 
 from pydantic import AfterValidator, Field
 
+from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Kind
@@ -63,35 +64,17 @@ _EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Expectation:
-    """Digests of the sources of a finding's expected value, as of the last scan that reported it.
-
-    When the finding disappears, the digest that changed shows why. An empty digest means no value.
+class FindingEnd(NamedTuple):
+    """How a scan proved that a finding ended.
 
     Attributes:
-        resource: The physical id.
-        declared: The template's value at the finding's path.
-        deployment: The resource's whole declaration, with the stack's tags.
-        attachments: The resources in the stack that attach rules, policies or children to this one.
-        captured: The value that cdkd captured at the path.
-        accepted: The acceptances for the path.
-        snapshot: The id of the stack's snapshot.
-        has_hash: Whether that snapshot has a hash of the value, because the declared one is unknown.
+        note: The reason in words, if `END_REASONS` does not have it.
+        remains_live: The value may still be live, so the alert about the end keeps its severity.
     """
 
-    resource: _Digest = ""
-    declared: _Digest = ""
-    deployment: _Digest = ""
-    attachments: _Digest = ""
-    captured: _Digest = ""
-    accepted: _Digest = ""
-    snapshot: _Digest = ""
-    has_capture: bool = False
-    has_hash: bool = False
-    ignores_undeclared: bool = False
-    key_fields: ClassVar[tuple[str, ...]] = ()
-    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+    state: FindingState
+    note: str = ""
+    remains_live: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,6 +104,8 @@ class TrackedFinding:
         digest: Hash of the redacted live value, which is not stored.
         variant: Hash of the path and that value without the resource's own names, to compare stacks.
         other_accounts: The first ids of other AWS accounts that only the redacted live value names.
+        physical_id: The redacted id of its resource.
+        end_note: See `FindingEnd`, also for `remains_live`.
         scan_id: The last scan that reported it. With `last_seen`, it locates that scan's report.
         is_initial: The stack's first scan found it with this value.
         since: When the finding last opened, changed or closed.
@@ -146,6 +131,7 @@ class TrackedFinding:
     logical_id: str
     type: str
     construct_path: str = ""
+    physical_id: str = ""
     path: Annotated[str, AfterValidator(lambda text: format_path(parse_path(text)))] = ""
     masked_id: Annotated[str, Field(pattern=r"^[0-9a-f-]{0,64}$")] = ""
     kind: Kind = Kind.MODIFIED
@@ -174,6 +160,9 @@ class TrackedFinding:
     revertible: bool = True
     awaits_deployment: bool = False
     expectation: Annotated[Expectation, Record()] | None = None
+    observation: Annotated[Observation, Record()] | None = None
+    end_note: str = ""
+    remains_live: bool = False
     suppression: StoredSuppression | None = None
     was_suppressed: bool = False
     release: str = ""
@@ -197,6 +186,12 @@ class TrackedFinding:
         return self.ended_before if self.is_open else self.since
 
     @property
+    def is_confirmed(self) -> bool:
+        """Whether it needs proof to end. One that only a running deployment showed can be a step of that."""
+        is_provisional = self.observation is not None and self.observation.is_provisional
+        return not is_provisional or self.alerted is not None or self.level is SeverityLevel.CRITICAL
+
+    @property
     def fingerprint(self) -> str:
         """Identifies the finding with its live value, as in `Notice.fingerprint`."""
         return f"{self.key} {self.digest}"
@@ -216,7 +211,9 @@ class TrackedFinding:
         """Why the finding closed, in words; empty if it is open or the `undeclared` setting hides it."""
         if self.state is FindingState.RESOLVED and not self.type:
             return "the scan works again" if self.logical_id == SCAN_FAILURE_ID else "no gap needs action"
-        return format_suppression(self.suppression) if self.suppression else END_REASONS.get(self.state, "")
+        if self.suppression:
+            return format_suppression(self.suppression)
+        return self.end_note or END_REASONS.get(self.state, "")
 
     @property
     def status(self) -> FindingStatus:
@@ -344,6 +341,18 @@ class FindingHistory(VersionedModel):
     def get_id(self, finding: TrackedFinding) -> str:
         """Return the id that names one of the findings in commands."""
         return finding.get_id(self.stack_id)
+
+    def list_live_findings(self) -> list[TrackedFinding]:
+        """List the findings on resources that are open or ignored, or whose resource may return."""
+        departed = (FindingState.REMOVED, FindingState.REPLACED)
+        findings = {
+            finding.key: finding
+            for finding in (*self.findings, *self.suppressed, *self.open_findings)
+            if finding.is_open
+            or finding.state is FindingState.IGNORED
+            or (finding.remains_live and finding.state in departed)
+        }
+        return [finding for finding in findings.values() if finding.type]
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

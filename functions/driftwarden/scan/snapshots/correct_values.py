@@ -141,11 +141,11 @@ def _join(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
 
 
 def _digest(value: Any) -> str:
-    return digest_value(_sort_lists(to_json_value(value)))
+    return digest_value(sort_lists(to_json_value(value)))
 
 
-def _sort_lists(value: Any) -> Any:
-    """AWS returns some lists, such as the principals of a policy, in a different order each time."""
+def sort_lists(value: Any) -> Any:
+    """Sort the maps and lists of a JSON value. AWS returns some, such as principals, in any order."""
     if isinstance(value, Mapping):
-        return {name: _sort_lists(item) for name, item in sorted(value.items())}
-    return sorted(map(_sort_lists, value), key=repr) if isinstance(value, list) else value
+        return {name: sort_lists(item) for name, item in sorted(value.items())}
+    return sorted(map(sort_lists, value), key=repr) if isinstance(value, list) else value

@@ -20,13 +20,21 @@ from driftwarden.compare.elements import (
 )
 from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.core.keyed_lists import index_entries
-from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState, StateOrigin
+from driftwarden.core.model import (
+    ABSENT,
+    Acceptance,
+    Path,
+    Properties,
+    ResourceState,
+    StackState,
+    StateOrigin,
+)
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import get_declaration, get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.capture import drop_declared
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot
 from driftwarden.scan.snapshots.hashing import ValueEncoder
 from driftwarden.scan.snapshots.open_findings import exclude_open_finding, restore_open_elements
 from driftwarden.secrets import MASK
@@ -76,6 +84,16 @@ def identify_resource(record: ResourceState, origin: StateOrigin) -> str:
     return digest_value([record.resource_type, record.physical_id + record.stack_instance_id, immutable])
 
 
+def follow_resources(
+    stored: Mapping[str, ResourceSnapshot], state: StackState
+) -> dict[str, ResourceSnapshot]:
+    """Return the snapshots under the logical ids that their resources have now, as after an import."""
+    identities = {name: item.deployment.identity for name, item in stored.items() if item.deployment}
+    current = {name: identify_resource(record, state.origin) for name, record in state.records.items()}
+    moved = {identity: stored[name] for name, identity in identities.items() if current.get(name) != identity}
+    return {**stored, **{name: moved[identity] for name, identity in current.items() if identity in moved}}
+
+
 def identify_acceptance(acceptance: Acceptance) -> str:
     """Return a stable id for an acceptance."""
     return digest_value([acceptance.path, acceptance.accepted_at, repr(acceptance.value)])
@@ -111,12 +129,13 @@ class DeploymentChange:
 
     def __init__(
         self,
-        snapshot: ResourceSnapshot,
+        open_findings: Sequence[OpenFinding],
         old: DeploymentSnapshot,
         new: DeploymentSnapshot,
         encoder: ValueEncoder,
     ) -> None:
-        self._snapshot, self._old, self._new = snapshot, old, new
+        self._open_findings, self._old, self._new = open_findings, old, new
+        self._open_paths = [finding.path for finding in open_findings]
         self._encoder = encoder
         self._record = record = encoder.record
         redeclared = {name for name, _ in old.declarations.items() ^ new.declarations.items()}
@@ -176,7 +195,7 @@ class DeploymentChange:
         name, paths = self._record.resource_type, []
         record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
         encoder = replace(self._encoder, record=record)
-        for finding in self._snapshot.open_findings:
+        for finding in self._open_findings:
             path = finding.path
             captured = get_element(name, self._new.observed, path)
             if captured is ABSENT or get_element(name, observed, path) != captured or overlaps(path, skipped):
@@ -201,7 +220,7 @@ class DeploymentChange:
         return path[0] not in (self._record.observed or ())
 
     def _is_open(self, path: Path) -> bool:
-        return overlaps(path, self._snapshot.changed_paths)
+        return overlaps(path, self._open_paths)
 
     def _is_declared(self, path: Path) -> bool:
         return get_element(self._record.resource_type, self._record.properties, path) is not ABSENT
@@ -257,7 +276,7 @@ class DeploymentChange:
         record = self._record
         return [
             path
-            for path in (*self._snapshot.changed_paths, *((name,) for name in self._old.captured_names))
+            for path in (*self._open_paths, *((name,) for name in self._old.captured_names))
             if self._old.captured_by == "cdkd"
             and get_value(record.properties, path) is not ABSENT is get_value(record.baseline, path)
         ]

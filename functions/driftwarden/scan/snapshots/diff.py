@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
@@ -12,14 +12,14 @@ from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import ABSENT, Outcome, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
-from driftwarden.reports.history.model import EVENT_HISTORY_LAG
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.reports.history.model import EVENT_HISTORY_LAG, FindingHistory
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code
 from driftwarden.scan.expected import build_accepted_difference, remove_acceptances
+from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.acceptances import (
     apply_acceptances,
@@ -36,7 +36,7 @@ from driftwarden.scan.snapshots.deployments import (
     merge_values,
     select_paths,
 )
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot, SideEffects
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot, SideEffects
 from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings import record_open_finding
@@ -51,15 +51,17 @@ if TYPE_CHECKING:
 class SnapshotDiffer:
     """Compares the resources of one stack with their snapshots. `now` is ISO 8601, UTC.
 
-    The side effects of a deployment count as drift unless `history_bucket` is set. It has the finding
-    history, and the scanner must then be allowed to call cloudtrail:LookupEvents.
+    The side effects of a deployment count as drift unless `history` is set. The scanner must then be allowed
+    to call cloudtrail:LookupEvents.
+    `findings` has those of earlier scans, if any.
     `is_scanner` means that the caller stores the new snapshots. The CLI and the gate only read them.
     """
 
     scanner: ResourceScanner
     hasher: SecretHasher
     now: str
-    history_bucket: ReportBucket | None = None
+    findings: OpenFindingChecker | None = None
+    history: FindingHistory | None = None
     is_scanner: bool = False
 
     def diff_all(
@@ -89,7 +91,9 @@ class SnapshotDiffer:
     def _finish(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
     ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
-        """Record the code check and the correct values, and mark the differences that had such a value."""
+        """Check the open findings, and record the code check and the correct values."""
+        result, retained = self._findings.check(result, records_evidence=self.is_scanner)
+        snapshot = snapshot and _forget_values(snapshot, retained, result.record)
         if snapshot and result.code_check:
             snapshot = _record_code(snapshot, result.code_check, result)
         if not (self.is_scanner and snapshot and result.resolved_baseline):
@@ -114,7 +118,8 @@ class SnapshotDiffer:
         record = remove_ended(state.records[result.record.logical_id], stored.deployment if stored else None)
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
-        track = partial(UnresolvedValueTracker, snapshot.unresolved, encoder, self.now, self.scanner)
+        edited = self._findings.list_live_paths(result)
+        track = partial(UnresolvedValueTracker, snapshot.unresolved, encoder, self.now, self.scanner, edited)
         deployment = apply_acceptances(deployment, result, track(), encoder, context)
         loaded = state.records[record.logical_id]
         ended = [item for item in loaded.acceptances if item not in result.record.acceptances]
@@ -154,8 +159,8 @@ class SnapshotDiffer:
             observed = replace_captured(observed, item.path, item.live, encoder)
         return result, snapshot.model_copy(
             update={
-                "open_findings": tuple(_iter_open_findings(result, encoder)),
                 "deployment": deployment.model_copy(update={"observed": observed}),
+                "open_findings": (),
                 "side_effects": pending,
                 "unresolved": tracker.entries,
                 "foreign_policies": policies,
@@ -171,9 +176,8 @@ class SnapshotDiffer:
             c for c in result.differences if c in result.snapshot_changes and result.mask_path(c) == c.path
         ]
         known = [c for c in changes if stored and record_open_finding(c.path, c, encoder) in stored.changes]
-        new = [
-            c for c in changes if is_new and c not in known and not overlaps(c.path, snapshot.changed_paths)
-        ]
+        open_paths = self._list_open_paths(result)
+        new = [c for c in changes if is_new and c not in known and not overlaps(c.path, open_paths)]
         is_due = (known or new) and self.scanner.state.deployment_started_at
         if not (is_due and self._checker and (effects := self._checker.check(known, new, stored, encoder))):
             return result, None, []
@@ -189,11 +193,18 @@ class SnapshotDiffer:
         return replace(result, differences=tuple(differences)), effects, []
 
     @cached_property
+    def _findings(self) -> OpenFindingChecker:
+        return self.findings or OpenFindingChecker(self.scanner, (), self.hasher, "")
+
+    @cached_property
     def _checker(self) -> SideEffectChecker | None:
         # Imported lazily: most deployments change no undeclared value.
         from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
-        return SideEffectChecker(self.scanner, self.history_bucket, self.now) if self.history_bucket else None
+        return SideEffectChecker(self.scanner, self.history, self.now) if self.history else None
+
+    def _list_open_paths(self, result: ResourceScanResult) -> list[Path]:
+        return [finding.path for finding in self._findings.list_open(result.record.logical_id)]
 
     def _diff_unread(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None
@@ -211,13 +222,16 @@ class SnapshotDiffer:
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
         old, origin = stored.deployment if stored else None, self.scanner.state.origin
         if stored and old and old.read_formats != get_read_formats(encoder.record):
-            old = _upgrade(stored, old, encoder.encode(read_capture(result, encoder.record)), encoder.record)
+            unconfirmed = stored.side_effects.changes if stored.side_effects else ()
+            changed = [*self._list_open_paths(result), *(change.path for change in unconfirmed)]
+            old = _upgrade(old, changed, encoder.encode(read_capture(result, encoder.record)), encoder.record)
         if stored and old and old.state_etag == origin.etag:
             return stored, old
         new = describe_deployment(encoder, origin, read_capture(result, encoder.record))
         if stored is None or old is None or old.identity != new.identity:
             return self._create_snapshot(), new
-        return stored, DeploymentChange(stored, old, new, encoder).apply(result, self.scanner.context)
+        change = DeploymentChange(self._findings.list_open(result.record.logical_id), old, new, encoder)
+        return stored, change.apply(result, self.scanner.context)
 
     def _create_snapshot(self) -> ResourceSnapshot:
         return ResourceSnapshot(captured_at=self.now, values={})
@@ -230,9 +244,11 @@ class SnapshotDiffer:
         deployment: DeploymentSnapshot,
         encoder: ValueEncoder,
     ) -> ResourceScanResult:
+        open_paths = self._list_open_paths(result)
+
         def annotate(item: Difference) -> Difference:
             if item.kind is Kind.TEMPLATE_MISMATCH:
-                item = replace(item, seen_as_drift=overlaps(item.path, snapshot.changed_paths))
+                item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
             is_absorbed = overlaps(item.path, deployment.absorbed_paths) and not item.suppression
             if is_absorbed and is_hashed(item.expected):
                 item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
@@ -261,6 +277,20 @@ class SnapshotDiffer:
         return replace(result, differences=tuple(differences), snapshot_changes=changes)
 
 
+def _forget_values(
+    snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
+) -> ResourceSnapshot:
+    """Mask what the scanner captured at these paths, so that undoing the edit there is no new finding."""
+    if not (paths and snapshot.deployment):
+        return snapshot
+    observed = snapshot.deployment.observed
+    for path in paths:
+        if path[0] not in (record.observed or ()) and isinstance(get_value(observed, path[:-1]), Mapping):
+            observed = replace_value(observed, path, MASK)
+    deployment = snapshot.deployment.model_copy(update={"observed": observed})
+    return snapshot.model_copy(update={"deployment": deployment})
+
+
 def _record_code(
     snapshot: ResourceSnapshot, check: CodeCheck, result: ResourceScanResult
 ) -> ResourceSnapshot:
@@ -287,9 +317,9 @@ def _follow_stack_tags(
 
 
 def _upgrade(
-    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, read: Properties, record: ResourceState
+    deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
 ) -> DeploymentSnapshot:
-    """Capture the properties again whose format number changed, except for their open findings.
+    """Capture the properties again whose format number changed, except at the `changed` paths.
 
     `read` is the encoded scanner's part of a new capture.
     """
@@ -299,8 +329,6 @@ def _upgrade(
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
     read = {name: value for name, value in read.items() if name in retaken}
     names = [name for name in stored if name not in retaken or name in (record.observed or ())]
-    unconfirmed = snapshot.side_effects.changes if snapshot.side_effects else ()
-    changed = [*snapshot.changed_paths, *(change.path for change in unconfirmed)]
     observed = merge_values(read, select_paths(stored, [*changed, *((name,) for name in names)]))
     for path in (*deployment.absorbed_paths, *changed):
         observed = replace_value(observed, path, get_value(stored, path))
@@ -325,9 +353,3 @@ def _restore_absorbed(
         elif not any(iter_tokens([*path, value])):
             observed = replace_value(observed, path, value)
     return replace(record, observed=observed, template_paths=tuple(template_paths))
-
-
-def _iter_open_findings(result: ResourceScanResult, encoder: ValueEncoder) -> Iterator[OpenFinding]:
-    for item in result.differences:
-        if not item.suppression and (item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift):
-            yield record_open_finding(result.mask_path(item), item, encoder)

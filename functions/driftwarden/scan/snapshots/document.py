@@ -52,7 +52,7 @@ class DeploymentSnapshot(ExtensibleModel):
 
 
 class OpenFinding(ExtensibleModel):
-    """A difference that the last scan reported.
+    """A difference that a scan reported.
 
     Attributes:
         digests: Of the redacted live value or, for a list, of each unexpected element.
@@ -123,6 +123,7 @@ class ResourceSnapshot(ExtensibleModel):
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
         tool_version: Only version 0.3.0 uses it, but the checksum of its snapshots includes it.
+        open_findings: Likewise. It is emptied, because the finding history is the record of what is open.
         values: Always empty. Version 0.3.0 cannot read a snapshot without it.
         unresolved: By the digest of their path.
         foreign_policies: Likewise.
@@ -133,7 +134,7 @@ class ResourceSnapshot(ExtensibleModel):
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
     tool_version: str = ""
     values: dict[str, Any]
-    open_findings: tuple[OpenFinding, ...] = ()
+    open_findings: tuple[Any, ...] = ()
     deployment: DeploymentSnapshot | None = None
     side_effects: SideEffects | None = None
     code: CodeCheck | None = None
@@ -141,11 +142,6 @@ class ResourceSnapshot(ExtensibleModel):
     foreign_policies: dict[str, ForeignPolicySnapshot] = Field(default={})
     stack_tags: tuple[tuple[str, str], ...] = ()
     correct_values: dict[str, str] | None = None
-
-    @property
-    def changed_paths(self) -> list[StoredPath]:
-        """The paths that had drifted in the last scan."""
-        return [finding.path for finding in self.open_findings]
 
 
 class StackSnapshot(VersionedModel):

@@ -13,9 +13,12 @@ from driftwarden.core.formatting.names import format_s3_uri, format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.scan.snapshots.hashing import create_hasher
@@ -43,11 +46,11 @@ class SnapshotReader:
     def compare(
         self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
     ) -> Sequence[ResourceScanResult]:
-        """Compare a stack's scan results with its stored snapshot.
+        """Compare a stack's scan results with its stored snapshot and finding history.
 
         Returns:
-            The results in order, with the changes since the snapshot. Unchanged if there is no usable
-            snapshot; `warn` is then called. A snapshot of a newer version also blocks removals.
+            The results in order, with the changes since the snapshot and the findings that stay open.
+            `warn` is called if there is no usable snapshot. One of a newer version also blocks removals.
 
         Raises:
             PublishError: s3:GetObject failed.
@@ -72,7 +75,12 @@ class SnapshotReader:
         def hash_secret(value: bytes) -> str | None:
             return create_hasher(data_key)(value) if (data_key := get_key()) else None
 
+        history = load_history(self.bucket, stack).history
+        checker = OpenFindingChecker(
+            scanner, history.list_live_findings(), hash_secret, snapshot.id if snapshot else ""
+        )
         if snapshot is None:
+            results = checker.check_all(results, records_evidence=False)
             problem = "is malformed" if stored else "does not exist, or you may not read it"
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")
         else:
@@ -80,9 +88,11 @@ class SnapshotReader:
                 scanner=scanner,
                 hasher=hash_secret,
                 now=format_timestamp(datetime.now(UTC)),
-                history_bucket=self.bucket if self.uses_event_history else None,
+                findings=checker,
+                history=history if self.uses_event_history else None,
             )
-            results = [result for result, _ in differ.diff_all(results, snapshot.resources)]
+            resources = follow_resources(snapshot.resources, scanner.state)
+            results = [result for result, _ in differ.diff_all(results, resources)]
         hashes.mask_unchecked(results)
         return results
 

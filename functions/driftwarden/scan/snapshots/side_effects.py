@@ -18,13 +18,10 @@ from urllib.parse import unquote
 from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import ResourceState, SeverityLevel, StackId
-from driftwarden.core.property_paths import get_value, iter_fields, iter_strings, overlaps
+from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
 from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.store import load_history
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.scan.attribution.events import (
     get_resource_references,
@@ -55,10 +52,10 @@ log = logging.getLogger(__name__)
 
 
 class SideEffectChecker:
-    """Checks the resources of one stack. `bucket` has its finding history."""
+    """Checks the resources of one stack. `history` is its finding history."""
 
-    def __init__(self, scanner: ResourceScanner, bucket: ReportBucket, now: str) -> None:
-        self._state, self._bucket, self._now = scanner.state, bucket, now
+    def __init__(self, scanner: ResourceScanner, history: FindingHistory, now: str) -> None:
+        self._state, self._history, self._now = scanner.state, history, now
         self._account = scanner.access.clients.account_id
         self._events = EventHistory(EventPager(scanner.access.clients), self._state.ref.region)
         self._classifier = StackClassifier(self._state.records, {self._account})
@@ -106,22 +103,12 @@ class SideEffectChecker:
         )
 
     @cached_property
-    def _history(self) -> FindingHistory:
-        return load_history(self._bucket, StackId.from_ref(self._state.ref, self._account)).history
-
-    @cached_property
     def _index(self) -> ResourceIndex:
         return build_resource_index(self._state, account=self._account, scanner="")
 
     def _is_eligible(self, resource: ResourceState, change: Difference) -> bool:
-        """Exclude what a partial scan has reported, values that cannot be rated, and unsafe values."""
-        reported = (
-            parse_path(f.path)
-            for f in self._history.open_findings
-            if f.logical_id == resource.logical_id
-            and (f.alerted or f.first_seen < self._state.deployment_started_at)
-        )
-        if overlaps(change.path, [(CODE_HASH,), *reported]) or is_hashed([change.expected, change.live]):
+        """Exclude code, values that cannot be rated, and unsafe values."""
+        if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False
         level, opposite = (
             self._classifier.classify(item, resource.resource_type, resource.properties).level

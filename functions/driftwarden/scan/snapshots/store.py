@@ -6,8 +6,9 @@ corrupt. If both are unusable, it is captured again under a new id.
 
 from __future__ import annotations
 
+import logging
 from base64 import b64encode
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
@@ -21,6 +22,9 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.reports.history.lifecycle import restore_findings
+from driftwarden.reports.history.model import FindingEnd, FindingHistory, TrackedFinding
+from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import (
@@ -29,8 +33,10 @@ from driftwarden.reports.storage.keys import (
     build_snapshot_key,
 )
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.secret_sources import read_relatives
+from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.hashing import create_hasher
@@ -38,11 +44,17 @@ from driftwarden.scan.snapshots.secret_hashes import SecretHashes, build_encrypt
 
 _KEY_BYTES: Final = 32
 
+log = logging.getLogger(__name__)
+
 
 class SnapshotStore:
     """Loads, compares and saves the snapshot during one scan of a stack.
 
     `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
+
+    Attributes:
+        unsaved: The open findings that the previous scan could not save in the history.
+        ends: How findings of the history ended, by key. Set by `compare`.
     """
 
     def __init__(self, clients: Clients, bucket: ReportBucket, key: str | None) -> None:
@@ -54,9 +66,11 @@ class SnapshotStore:
         self._before: StackSnapshot | None = None
         self._after: StackSnapshot | None = None
         self._invalid: dict[str, InvalidObjectError] = {}
-        self._has_backup = False
+        self._has_backup = self._is_complete = False
         self._data_key = ""
         self.problem = ""
+        self.unsaved: Sequence[TrackedFinding] = ()
+        self.ends: Mapping[str, FindingEnd] = {}
 
     def compare(
         self,
@@ -65,39 +79,48 @@ class SnapshotStore:
         *,
         uses_event_history: bool = False,
     ) -> Sequence[ResourceScanResult]:
-        """Compare a stack's scan results with its stored snapshot, and prepare the next one for `save`.
+        """Compare a stack's scan results with its snapshot and history, and prepare the snapshot for `save`.
 
         With `uses_event_history`, the side effects of a deployment are told from edits.
 
         Returns:
-            The results in order, with the changes since the snapshot. Unchanged if S3 or KMS fails; `problem`
-            then has the reason.
+            The results in order, with the changes since the snapshot and the findings that stay open. If S3
+            or KMS fails, `problem` has the reason why the snapshot was not compared.
         """
-        state = scanner.state
+        state, history = scanner.state, self._load_history(scanner)
+        known = restore_findings(
+            history or FindingHistory(stack="", region=""), self.unsaved
+        ).list_live_findings()
         hashes = SecretHashes(scanner, self.bucket, self._clients)
         try:
-            self._load(scanner)
+            self._load()
             hashes.load(self._before, lambda: self._key)
             if self._before is None:
                 read_relatives(scanner)  # They may have no snapshot either.
-            stored = self._before.resources if self._before else {}
+            stored = follow_resources(self._before.resources if self._before else {}, state)
+            snapshot_id = (self._before and self._before.id) or uuid4().hex
+            checker = OpenFindingChecker(scanner, known, self._hash_if_possible, snapshot_id)
             differ = SnapshotDiffer(
                 scanner=scanner,
                 hasher=self._hash_secret,
                 now=format_timestamp(datetime.now(UTC)),
-                history_bucket=self.bucket if uses_event_history else None,
+                findings=checker,
+                history=history if uses_event_history else None,
                 is_scanner=True,
             )
             diffs = differ.diff_all(results, stored)
             secrets = hashes.update(self._before.secrets if self._before else (), results, lambda: self._key)
         except PublishError as error:
             self.problem = f"undeclared values were not compared with the snapshot: {error}"
+            checker = OpenFindingChecker(scanner, known, self._hash_if_possible, None)
+            results, self.ends = checker.check_all(results, records_evidence=True), checker.ends
             hashes.mask_unchecked(results)
             return results
+        self.ends = checker.ends
         hashes.mask_unchecked([result for result, _ in diffs])
         resources = {**stored, **{result.record.logical_id: snapshot for result, snapshot in diffs}}
         self._after = StackSnapshot(
-            id=(self._before and self._before.id) or uuid4().hex,
+            id=snapshot_id,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._data_key or (self._before.encrypted_key if self._before else ""),
@@ -108,6 +131,8 @@ class SnapshotStore:
                 if snapshot and (name in state.records or state.unreadable)
             },
         ).keep_unknown_fields(self._before)
+        # Without the history, a new capture may have absorbed an open finding.
+        self._is_complete = history is not None
         return [result for result, _ in diffs]
 
     def add_warning(self, report: StackReport) -> StackReport:
@@ -136,23 +161,30 @@ class SnapshotStore:
     def save(self, *, is_partial: bool = False) -> None:
         """Save the snapshot if it changed. If another scan has replaced it, that version is kept.
 
-        A partial scan records its findings too, so that the next deployment does not absorb them. It creates
-        no snapshot, because it has not seen the other resources' secrets.
+        A partial scan creates no snapshot, because it has not seen the other resources' secrets.
 
         Raises:
             PublishError: An S3 request failed.
         """
         if self._after is None or (self._after == self._primary and self._has_backup):
             return
-        if is_partial and self._before is None:
+        if not self._is_complete or (is_partial and self._before is None):
             return
         # The backup is written first, so that it is never older than the snapshot.
         body = self._after.to_json_bytes()
         self.bucket.put(build_snapshot_backup_key(self._stack), body)
         put_if_unchanged(self.bucket, build_snapshot_key(self._stack), body, self._stored.etag)
 
-    def _load(self, scanner: ResourceScanner) -> None:
+    def _load_history(self, scanner: ResourceScanner) -> FindingHistory | None:
+        """Return None if S3 fails. The publisher reads the history again, and reports a failure."""
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
+        try:
+            return load_history(self.bucket, self._stack).history
+        except PublishError as error:
+            log.warning("Open findings were not checked: %s", error)
+            return None
+
+    def _load(self) -> None:
         self._stored = get_versioned(self.bucket, build_snapshot_key(self._stack))
         self._primary = self._parse(build_snapshot_key(self._stack), self._stored.body)
         backup_key = build_snapshot_backup_key(self._stack)
@@ -171,6 +203,18 @@ class SnapshotStore:
 
     def _hash_secret(self, value: bytes) -> str | None:
         return None if self._key is None else create_hasher(self._key)(value)
+
+    def _hash_if_possible(self, value: bytes) -> str | None:
+        return self._hash_secret(value) if self._has_key else None
+
+    @cached_property
+    def _has_key(self) -> bool:
+        """A finding's hash is optional, so a failure of KMS must not stop the comparison."""
+        try:
+            return self._key is not None
+        except PublishError as error:
+            log.warning("Findings are recorded without a hash: %s", error)
+            return False
 
     @cached_property
     def _key(self) -> bytes | None:

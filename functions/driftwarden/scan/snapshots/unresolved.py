@@ -6,7 +6,7 @@ depends on a reference, a lookup or an S3 object can become unknown at any time,
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -18,7 +18,8 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Source
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
-from driftwarden.core.property_paths import iter_nodes, overlaps
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import get_declaration, get_read_formats
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_externally_managed
@@ -32,9 +33,11 @@ from driftwarden.secrets.resolve import get_record_tokens
 class UnresolvedValueTracker:
     """Compares one resource with the `stored` hashes. `now` is ISO 8601, UTC.
 
+    No hash is taken at the `edited` paths, whose live value is that of an open finding.
+
     Attributes:
         entries: The hashes to store after `compare`, by the digest of their path.
-        hashed_paths: The paths that were compared with a hash, or have one for when they return.
+        hashed_paths: The paths that were compared with an earlier hash, or have one for when they return.
         restored_paths: Those that have their expected value, and not an accepted one.
     """
 
@@ -44,7 +47,9 @@ class UnresolvedValueTracker:
         encoder: ValueEncoder,
         now: str,
         scanner: ResourceScanner,
+        edited: Sequence[Path],
     ) -> None:
+        self._edited = edited
         self.entries: dict[str, UnresolvedSnapshot] = {}
         self.hashed_paths: list[Path] = []
         self.restored_paths: list[Path] = []
@@ -79,7 +84,7 @@ class UnresolvedValueTracker:
                 # The hashes of the values inside a missing object have other keys.
                 self.entries |= unclaimed
                 self.hashed_paths.append(path)
-            if live is ABSENT or _has_unknown(live) or overlaps(path, reported):
+            if live is ABSENT or contains_unknown(live) or overlaps(path, reported):
                 continue
             if old and not overlaps(path, unknown) and not self._encoder.may_match(old.expected, matched):
                 old = None
@@ -90,7 +95,7 @@ class UnresolvedValueTracker:
         self, result: ResourceScanResult, values: Properties
     ) -> dict[Path, tuple[Any, Any, list[str]]]:
         """Return (expected, live, the live unknown parts) at each path where `values` is unknown."""
-        if not _has_unknown(values):
+        if not contains_unknown(values):
             return {}
         differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
         return {
@@ -111,6 +116,8 @@ class UnresolvedValueTracker:
             old = (
                 old if old.declaration == declaration and encoder.may_match(old.last_seen, matched) else None
             )
+        if not old and overlaps(path, self._edited):
+            return None
         if old and not is_keyed(old.expected):
             # A reference that cannot be resolved counts as a secret, but this one was known to be none.
             encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
@@ -125,9 +132,10 @@ class UnresolvedValueTracker:
             deployed_at=self._deployed_at,
             read_format=read_format,
         )
-        self.hashed_paths.append(path)
+        self.hashed_paths += [path] if old else []
         shown = current if is_secret else live
-        if any((item.path, item.value) == (path, shown) for item in self._record.acceptances):
+        accepted = [item.value for item in self._record.acceptances if item.path == path]
+        if shown in accepted or encoder.encode_value(path, live) in accepted:
             return None
         if encoder.may_match(entry.expected, matched):
             self.restored_paths.append(path)
@@ -148,7 +156,11 @@ def _iter_unresolved(
     differ: ResourceDiffer, prop: PropertyContext, expected: Any, live: Any
 ) -> Iterator[tuple[Path, Any, Any]]:
     """Yield (path, expected, live) at the deepest addressable paths that contain an unknown value."""
-    if not _has_unknown(expected) or prop.never_read_back or not is_editable(prop.rules.name, prop.pattern):
+    if (
+        not contains_unknown(expected)
+        or prop.never_read_back
+        or not is_editable(prop.rules.name, prop.pattern)
+    ):
         return
     if isinstance(expected, Mapping) and isinstance(live, Mapping):
         for name, value in expected.items():
@@ -164,7 +176,7 @@ def _iter_elements(
 ) -> Iterator[tuple[Path, Any, Any]]:
     """Leave out the live elements that other resources attach, because they change independently."""
     for key, item in expected.items():
-        if MASK not in key and _has_unknown(item):
+        if MASK not in key and contains_unknown(item):
             yield (*prop.path, key), item, live.get(key, ABSENT)
     if unnamed := [item for key, item in expected.items() if MASK in key]:
         extra = differ.remove_sibling_values(
@@ -178,7 +190,7 @@ def _iter_elements(
 
 def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
     """Yield the live scalars in the fields that are unknown, so that order and new defaults do not count."""
-    if live is ABSENT or not _has_unknown(expected):
+    if live is ABSENT or not contains_unknown(expected):
         return
     live = try_parse_json(live)
     if isinstance(live, list):
@@ -191,7 +203,3 @@ def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
             yield from (f"{name}={text}" for text in _iter_matched(inner, item))
     else:
         yield str(live)
-
-
-def _has_unknown(value: Any) -> bool:
-    return any(node is UNKNOWN for node in iter_nodes(value))

@@ -1,0 +1,83 @@
+"""What a scan records about a finding, so that a later scan can prove that it ended."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, ClassVar
+
+from driftwarden.core.severity import SeverityLevel
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Expectation:
+    """Digests of the sources of a finding's expected value. An empty digest means no value.
+
+    Attributes:
+        resource: The physical id.
+        declared: The template's value at the finding's path.
+        deployment: The resource's whole declaration, with the stack's tags.
+        attachments: The resources that attach rules, policies or children to this one.
+        captured: The value that cdkd captured at the path.
+        accepted: The acceptances for the path.
+        snapshot: The id of the stack's snapshot.
+        identity: Changes when that snapshot captures the resource anew (see `identify_resource`).
+        has_hash: Whether that snapshot has an earlier hash of the value, because the declared one is unknown.
+    """
+
+    resource: str = ""
+    declared: str = ""
+    deployment: str = ""
+    attachments: str = ""
+    captured: str = ""
+    accepted: str = ""
+    snapshot: str = ""
+    identity: str = ""
+    has_capture: bool = False
+    has_hash: bool = False
+    ignores_undeclared: bool = False
+    key_fields: ClassVar[tuple[str, ...]] = ()
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Observation:
+    """A finding's live value, in a form that reveals no secret.
+
+    Attributes:
+        hash: `{key id}:{HMAC}` under the snapshot's key, or "" if there is no key.
+        parts: Digests of the redacted value or, for a list, of each unexpected element. None if a capture
+            cannot absorb the finding.
+        expected: The expected value if it is a scalar and no secret, otherwise None.
+        provisioned_by: Selects the reader of the resource (see `ResourceState`).
+        built_in_level: The severity before a rule overrode it.
+        is_provisional: Only scans during a deployment saw the finding.
+        is_unproven: The comparison no longer reports the finding, but had no known value to compare with.
+    """
+
+    hash: str = ""
+    parts: tuple[str, ...] | None = None
+    expected: Any = None
+    provisioned_by: str = "sdk"
+    built_in_level: SeverityLevel | None = None
+    is_provisional: bool = False
+    is_unproven: bool = False
+    key_fields: ClassVar[tuple[str, ...]] = ()
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Evidence:
+    """What a scanner passes to the finding history with a finding. Reports do not store it.
+
+    Attributes:
+        from_snapshot: Whether only a snapshot showed the finding.
+        previous_key: The key under which the history has it. That differs from its own key if the resource
+            has another logical id now, or if a part of the path became a secret.
+        is_unchanged: The live value is the one that the history has, even if it is now masked.
+    """
+
+    expectation: Expectation
+    observation: Observation
+    from_snapshot: bool = False
+    previous_key: str = ""
+    is_unchanged: bool = False

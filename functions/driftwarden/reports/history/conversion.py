@@ -1,0 +1,94 @@
+"""Converts the findings of a scan report to the form that the history stores."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.finding_ids import compute_finding_key
+from driftwarden.core.findings import Finding, Source, counts_as_drift
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.display import sort_findings
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.evidence import digest_live_value
+from driftwarden.reports.history.model import (
+    COVERAGE_GAP_ID,
+    SCAN_FAILURE_ID,
+    FindingState,
+    TrackedFinding,
+)
+from driftwarden.reports.history.variants import digest_variant, list_other_accounts
+from driftwarden.version import __version__
+
+
+def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
+    """Yield the report's unsuppressed findings as new ones, and one for a failed or incomplete scan."""
+    if document.destroyed:
+        return
+    if document.error is not None:
+        yield _create_finding(
+            document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class, type=""
+        )
+        return
+    if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
+        yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
+    yield from (convert_finding(finding, document) for finding in sort_findings(document.findings))
+
+
+def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
+    """Return one of the report's findings as a new one of the history."""
+    proof, identifiers = finding.evidence, document.get_identifiers(finding)
+    return _create_finding(
+        document,
+        finding.logical_id,
+        format_path(finding.path),
+        finding.severity.level,
+        finding.live,
+        type=finding.resource_type,
+        masked_id=finding.masked_id,
+        construct_path=identifiers.get("constructPath", ""),
+        physical_id=identifiers.get("physicalId", ""),
+        kind=finding.kind,
+        revertible=finding.revertible,
+        is_drift=counts_as_drift(finding, document.policy),
+        expectation=proof and proof.expectation,
+        observation=proof
+        and replace(
+            proof.observation,
+            built_in_level=finding.severity.built_in_level,
+            is_provisional=bool(document.during_deployment),
+        ),
+        rule=finding.severity.rule,
+        reason=finding.severity.reason,
+        variant=digest_variant(finding, document),
+        other_accounts=list_other_accounts(finding, document.account),
+        awaits_deployment=finding.awaits_deployment,
+        from_snapshot=proof.from_snapshot if proof else finding.source is Source.SNAPSHOT,
+        suppression=finding.suppression,
+    )
+
+
+def _create_finding(
+    document: ScanReport,
+    logical_id: str,
+    path: str,
+    level: SeverityLevel,
+    content: Any,
+    **fields: Any,
+) -> TrackedFinding:
+    now = document.finished_at
+    return TrackedFinding(
+        key=compute_finding_key(document.stack_id, logical_id, path),
+        logical_id=logical_id,
+        path=path,
+        level=level,
+        digest=digest_live_value(content),
+        state=FindingState.NEW,
+        first_seen=now,
+        last_seen=now,
+        since=now,
+        scan_id=document.scan_id,
+        release=__version__,
+        **fields,
+    )

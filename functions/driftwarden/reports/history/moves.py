@@ -1,0 +1,58 @@
+"""Carries a finding over when it gets another logical id, or when its path or value becomes masked."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.evidence import digest_live_value
+from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.secrets.references import MASK
+
+
+def move_findings(history: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history with each finding under the key and digest that the report has for it.
+
+    A moved finding keeps its age and is not alerted again. Its old key is closed, for sinks and the log.
+    """
+    reported = {
+        f.evidence.previous_key: f for f in document.findings if f.evidence and f.evidence.previous_key
+    }
+    # When masked paths are numbered anew, each number stays with its key.
+    taken = {f.key for f in history.open_findings if MASK in f.path}
+    reported = {
+        key: f for key, f in reported.items() if (new := document.get_key(f)) == key or new not in taken
+    }
+    moved = {f.key: _move(f, reported[f.key], document) for f in history.findings if f.key in reported}
+    findings = {
+        f.key: _close(f, moved[f.key], document) if f.key in moved else f for f in history.findings
+    } | {finding.key: finding for finding in moved.values()}
+    suppressed = [_move(f, reported[f.key], document) if f.key in reported else f for f in history.suppressed]
+    return history.model_copy(update={"findings": list(findings.values()), "suppressed": suppressed})
+
+
+def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> TrackedFinding:
+    if (key := document.get_key(reported)) != finding.key:
+        path = format_path(reported.path)
+        finding = replace(finding, key=key, logical_id=reported.logical_id, path=path, delivered={})
+    if not (reported.evidence and reported.evidence.is_unchanged):
+        return finding
+    digest, alerted = digest_live_value(reported.live), finding.alerted
+    if alerted and alerted.digest == finding.digest:
+        alerted = replace(alerted, digest=digest)
+    return replace(finding, digest=digest, alerted=alerted)
+
+
+def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:
+    return replace(
+        finding,
+        state=FindingState.REMOVED,
+        since=document.finished_at,
+        end_note=f"it continues on {moved.logical_id} under another id",
+        remains_live=False,
+        suppression=None,
+        alerted=None,
+        unconfirmed_by="",
+    )

@@ -1,0 +1,1 @@
+"""Decides whether the findings of earlier scans are still open."""

@@ -1,0 +1,314 @@
+"""Keeps a finding open until a scan proves that it ended.
+
+The comparison can stop reporting a live edit, for example when the template moves the expected value into a
+NoEcho parameter. Such a finding is added to the scan's differences again, so it still counts as drift.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from driftwarden.compare.elements import get_property, unwrap_pair
+from driftwarden.core.difference import Difference
+from driftwarden.core.evidence import Evidence, Expectation, Observation
+from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path, Severity, SeverityLevel
+from driftwarden.reports.history.evidence import PathIndex
+from driftwarden.reports.history.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.scan.code import verify_code
+from driftwarden.scan.open_findings.expectations import ExpectationBuilder
+from driftwarden.scan.open_findings.live_values import (
+    LiveValue,
+    check_live_value,
+    hash_live_value,
+    read_live_value,
+)
+from driftwarden.scan.open_findings.proofs import UnreportedFinding, scan_without
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.document import OpenFinding
+from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder
+from driftwarden.scan.snapshots.open_findings import record_open_finding
+from driftwarden.secrets import MASK
+
+if TYPE_CHECKING:
+    from driftwarden.compare.severity.classify import StackClassifier
+
+_UNPROVEN_NOTE: Final = (
+    "the expected value is no longer known, so it stays open until it changes or is accepted"
+)
+_NOT_DRIFT: Final = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
+_NOT_UNSAFE: Final = FindingEnd(FindingState.RESOLVED, "the live value changed and is not rated unsafe")
+_RENUMBERED: Final = FindingEnd(FindingState.RESOLVED, "its masked path is now reported under another id")
+_DELETED: Final = FindingEnd(FindingState.RESOLVED, "the resource was deleted")
+
+
+class OpenFindingChecker:
+    """Checks the open and ignored findings of a stack's history against one scan.
+
+    Args:
+        scanner: The scanner of the stack.
+        findings: From `FindingHistory.list_live_findings`, before the scan.
+        hasher: Hashes with the snapshot's key. Without a key, only the digests of redacted values are used.
+        snapshot_id: Empty if the stack has no snapshot, and None if it could not be read.
+
+    Attributes:
+        ends: How findings ended, by key. Complete once `check` has seen each scanned resource.
+    """
+
+    def __init__(
+        self,
+        scanner: ResourceScanner,
+        findings: Iterable[TrackedFinding],
+        hasher: SecretHasher,
+        snapshot_id: str | None,
+    ) -> None:
+        self._scanner, self._hasher, self._has_snapshot = scanner, hasher, snapshot_id is not None
+        self._expectations = ExpectationBuilder(scanner, snapshot_id or "")
+        located = group_by(findings, self._expectations.find_resource)
+        self.ends = {
+            finding.key: FindingEnd(
+                FindingState.REPLACED
+                if finding.logical_id in scanner.state.records
+                else FindingState.REMOVED,
+                remains_live=bool(finding.path),
+            )
+            for finding in located.pop(None, ())
+        }
+        self._findings: Mapping[str | None, list[TrackedFinding]] = located
+
+    def list_open(self, logical_id: str) -> list[OpenFinding]:
+        """List the findings of a resource that its next capture must not absorb."""
+        found = []
+        for finding in self._findings.get(logical_id, ()):
+            # Version 0.3.0 recorded no observation.
+            seen = finding.observation or Observation(parts=() if _may_be_absorbed(finding.kind) else None)
+            if seen.parts is not None and finding.is_confirmed and not finding.remains_live:
+                found.append(
+                    OpenFinding(path=parse_path(finding.path), digests=seen.parts, expected=seen.expected)
+                )
+        return found
+
+    def list_live_paths(self, result: ResourceScanResult) -> list[Path]:
+        """List the paths of a resource's findings whose value is still live, or changed to an unsafe one."""
+        paths, accepted = [], [item.path for item in result.record.acceptances]
+        for finding in self._findings.get(result.record.logical_id, ()):
+            # An addition is no part of the values that a snapshot has.
+            if finding.path and finding.is_confirmed and finding.kind is not Kind.ADDITION:
+                live = check_live_value(result, finding, self._hasher)
+                is_live = not live.is_changed or self._rate_unsafe(result, finding, live)
+                paths += [live.path] if is_live and live.path not in accepted else []
+        return paths
+
+    def check(
+        self, result: ResourceScanResult, *, records_evidence: bool
+    ) -> tuple[ResourceScanResult, list[Path]]:
+        """Decide about the findings of a scanned resource.
+
+        With `records_evidence`, each difference gets what the next check needs to know about it.
+
+        Returns:
+            The result with a difference for each unreported finding that stays open, and their paths.
+        """
+        name, resource_type = result.record.logical_id, result.record.resource_type
+        findings, retained = self._findings.get(name, ()), []
+        # A key that the history has in plain text may be a secret now.
+        paths = ((d, path) for d in result.differences if findings for path in {d.path, result.mask_path(d)})
+        index = PathIndex((name, path, item) for item, path in paths)
+        for finding in findings:
+            reported = list(index.find(name, resource_type, parse_path(finding.path)))
+            if isinstance(decision := self._decide(result, finding, reported), FindingEnd):
+                self.ends[finding.key] = decision
+            # A scan that is not strict must agree with `cdkd drift`.
+            elif decision and self._scanner.policy.strict:
+                retained.append(decision)
+        # A mask can be added to a path or removed from it, so a finding is also looked up by its hash.
+        unclaimed = {f.observation.hash: f for f in findings if f.observation and f.observation.hash}
+        unclaimed |= {finding.path: finding for finding in findings}
+        differences = (
+            self._add_evidence(result, item, unclaimed) if records_evidence and not item.suppression else item
+            for item in result.differences
+        )
+        return replace(result, differences=(*differences, *retained)), [item.path for item in retained]
+
+    def check_all(
+        self, results: Sequence[ResourceScanResult], *, records_evidence: bool
+    ) -> list[ResourceScanResult]:
+        """Apply `check` in a scan that has no snapshot to compare with."""
+        verified = verify_code(self._scanner, results, {})
+        return [self.check(result, records_evidence=records_evidence)[0] for result in verified]
+
+    def _decide(
+        self, result: ResourceScanResult, finding: TrackedFinding, reported: list[Difference]
+    ) -> FindingEnd | Difference | None:
+        """Return how a finding ended, or the difference that keeps it open.
+
+        Returns:
+            None if the scan reports the finding itself, or if a failure kept it from checking.
+        """
+        if result.live is None:
+            return _DELETED if finding.path and result.resource.outcome is Outcome.DELETED else None
+        if paths := [item.path for item in reported if not item.suppression]:
+            # A finding on a whole list does not keep that of a removed element open.
+            is_inside = all(len(path) < len(parse_path(finding.path)) for path in paths)
+            live = check_live_value(result, finding, self._hasher) if is_inside else None
+            return _NOT_UNSAFE if live and live.is_changed and live.value is ABSENT else None
+        now = self._expectations.build(result, parse_path(finding.path))
+        before, suppressions = finding.expectation or now, [d.suppression for d in reported if d.suppression]
+        if end := _find_exception(finding, before, now, suppressions):
+            return end
+        if (live := self._read(result, finding, may_be_omitted=bool(now.attachments))) is None:
+            return None
+        case = UnreportedFinding(
+            finding=finding, live=live, before=before, now=now, result=result, scanner=self._scanner
+        )
+        is_explained = (
+            bool(suppressions) or not finding.is_confirmed or case.is_renumbered or case.is_explained()
+        )
+        unsafe = self._rate_unsafe(result, finding, live) if live.is_changed and not is_explained else None
+        if is_explained or (live.is_changed and not unsafe):
+            return _describe_end(case, suppressions, is_explained=is_explained)
+        return self._retain(case, unsafe)
+
+    def _read(
+        self, result: ResourceScanResult, finding: TrackedFinding, *, may_be_omitted: bool
+    ) -> LiveValue | None:
+        """Return the live value, or None if judging it needs a request that failed."""
+        live = check_live_value(result, finding, self._hasher)
+        if live.value is ABSENT and live.is_changed and may_be_omitted:
+            # A role's reader omits the inline policies that other resources of the stack declare.
+            result = scan_without(self._scanner, result.record, lambda _: True)
+            live = check_live_value(result, finding, self._hasher)
+        is_unread = live.value is UNKNOWN and any(
+            g.fixable and g.hides(live.path) for g in result.resource.gaps
+        )
+        is_failed = result.live is None or (
+            live.is_changed and finding.from_snapshot and not self._has_snapshot
+        )
+        return None if is_unread or is_failed else live
+
+    def _rate_unsafe(
+        self, result: ResourceScanResult, finding: TrackedFinding, live: LiveValue
+    ) -> Severity | None:
+        """Return the severity of a value if it is unsafe whatever was expected, such as a public policy."""
+        # Imported lazily because there are many rules and most scans find no drift.
+        from driftwarden.compare.severity.unsafe import is_unsafe_value
+
+        if live.value is ABSENT:
+            return None
+        change, value = Difference(path=live.path, live=live.value), unwrap_pair(live.value)
+        severity = self._classifier.classify(change, finding.type, result.record.properties)
+        default = get_property(finding.type, live.path).get_default(resource=result.live)
+        is_unsafe = isinstance(value, str | int) and is_unsafe_value(
+            finding.type, live.path, default if isinstance(default, str | int) else ABSENT, value
+        )
+        return severity if is_unsafe or severity.level is SeverityLevel.CRITICAL else None
+
+    def _retain(self, case: UnreportedFinding, severity: Severity | None) -> Difference:
+        """Return the difference of a finding that stays open. It keeps its severity unless one is given."""
+        finding, result, (path, value, is_changed) = case.finding, case.result, case.live
+        seen = finding.observation or Observation()
+        # The reason ends with notes, which are added again.
+        severity = severity or Severity(
+            level=seen.built_in_level or finding.level,
+            reason=finding.reason.split("; ")[0],
+            rule=finding.rule,
+        )
+        seen = replace(seen, hash=hash_live_value(self._hasher, path, value) or seen.hash, is_unproven=True)
+        is_addition, missing = finding.kind is Kind.ADDITION, MASK if value is ABSENT else ABSENT
+        return Difference(
+            path=path,
+            expected=missing if seen.expected is None else seen.expected,
+            # An acceptance stores the value of a difference that is not revertible.
+            live=value
+            if is_addition and value is not UNKNOWN
+            else self._get_encoder(result).encode_value(path, value),
+            kind=Kind.MODIFIED if finding.kind is Kind.TEMPLATE_MISMATCH else finding.kind,
+            severity=replace(severity, reason=f"{severity.reason}; {_UNPROVEN_NOTE}"),
+            revertible=False,
+            evidence=Evidence(
+                expectation=case.now,
+                observation=seen,
+                from_snapshot=finding.from_snapshot,
+                previous_key=finding.key,
+                is_unchanged=not is_changed,
+            ),
+        )
+
+    def _add_evidence(
+        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
+    ) -> Difference:
+        path = result.mask_path(item)
+        seen = Observation(provisioned_by=result.record.provisioned_by)
+        if path:
+            value = item.live if item.kind is Kind.ADDITION else read_live_value(result, item.path, item.kind)
+            seen = replace(seen, hash=hash_live_value(self._hasher, item.path, value))
+        if path and (_may_be_absorbed(item.kind) or item.seen_as_drift):
+            summary = record_open_finding(path, item, self._get_encoder(result))
+            seen = replace(seen, parts=summary.digests, expected=summary.expected)
+        # Several differences can have the same masked path. The first is the one without a number.
+        previous = unclaimed.pop(format_path(path), None)
+        moved = None if previous else unclaimed.get(seen.hash) or unclaimed.get(format_path(item.path))
+        evidence = Evidence(
+            expectation=self._expectations.build(result, path),
+            observation=seen,
+            from_snapshot=item.source is Source.SNAPSHOT,
+            previous_key=origin.key if (origin := previous or moved) else "",
+            is_unchanged=not previous and seen.hash in unclaimed,
+        )
+        return replace(item, evidence=evidence)
+
+    def _get_encoder(self, result: ResourceScanResult) -> ValueEncoder:
+        assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
+        record = self._scanner.state.records[result.record.logical_id]
+        return ValueEncoder(record, result.resolved_baseline, self._hasher)
+
+    @cached_property
+    def _classifier(self) -> StackClassifier:
+        from driftwarden.compare.severity.classify import StackClassifier
+
+        return StackClassifier(self._scanner.state.records)
+
+
+def _may_be_absorbed(kind: Kind) -> bool:
+    return kind in (Kind.MODIFIED, Kind.UNDECLARED)
+
+
+def _find_exception(
+    finding: TrackedFinding, before: Expectation, now: Expectation, suppressions: Sequence[Suppression]
+) -> FindingEnd | None:
+    """Return the end of a finding that needs no look at its value. Ignore rules apply after this check."""
+    is_accepted = any(item.kind is SuppressionKind.ACCEPTANCE for item in suppressions)
+    if now.accepted not in ("", before.accepted) or (is_accepted and not before.accepted):
+        return FindingEnd(FindingState.ACCEPTED)
+    if not finding.path:
+        return FindingEnd(FindingState.RESOLVED)  # The deleted resource exists again.
+    is_ignored = now.ignores_undeclared and not before.ignores_undeclared
+    return (
+        FindingEnd(FindingState.IGNORED)
+        if is_ignored and (finding.from_snapshot or not now.declared)
+        else None
+    )
+
+
+def _describe_end(
+    case: UnreportedFinding, suppressions: Sequence[Suppression], *, is_explained: bool
+) -> FindingEnd:
+    """Name the end of a finding whose live value is explained, or changed to one that is not unsafe."""
+    is_changed = case.live.is_changed
+    owner = next((item.by for item in suppressions if item.kind is SuppressionKind.OTHER_STACK), "")
+    if case.is_renumbered:
+        return _RENUMBERED
+    if owner and (is_changed is False or (case.is_redeclared and not is_changed)):
+        return FindingEnd(FindingState.DECLARED, f"{owner} declares the live value", remains_live=True)
+    if not is_changed and (case.is_redeclared or not case.finding.is_confirmed):
+        return FindingEnd(FindingState.DECLARED)
+    if is_changed is False:
+        return _NOT_DRIFT
+    if case.is_redeclared or case.before.deployment not in ("", case.now.deployment):
+        return FindingEnd(FindingState.OVERWRITTEN)
+    return FindingEnd(FindingState.RESOLVED) if is_explained else _NOT_UNSAFE

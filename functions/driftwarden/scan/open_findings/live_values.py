@@ -1,0 +1,128 @@
+"""Finds the live value at a finding's path, and tells whether it changed since the finding was reported."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from driftwarden.compare.elements import get_property, index_elements
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import ReadError
+from driftwarden.core.findings import GapCause, Kind
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.reports.history.evidence import digest_live_value
+from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.resources.registry import find_parent_type
+from driftwarden.scan.code import CODE_HASH
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.snapshots.correct_values import sort_lists
+from driftwarden.scan.snapshots.hashing import SecretHasher
+from driftwarden.secrets import MASK
+from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
+
+_KEY_ID_DIGITS: Final = 8
+_HASH_DIGITS: Final = 24
+
+
+class LiveValue(NamedTuple):
+    """The value at a finding's path. Contains secrets, even in its path.
+
+    Attributes:
+        value: ABSENT if there is none. UNKNOWN if it was not read, or is one of several masked entries.
+        is_changed: None if neither the finding's hash nor its digest can tell.
+    """
+
+    path: Path
+    value: Any
+    is_changed: bool | None
+
+
+def hash_live_value(hasher: SecretHasher, path: Path, value: Any) -> str:
+    """Return the `Observation.hash` of a value. The id of the key shows when two hashes are comparable."""
+    if contains_unknown(value) or not (key_id := hasher(b"key id")):
+        return ""
+    content = [to_json_value(path), None if value is ABSENT else sort_lists(to_json_value(value))]
+    return f"{key_id[-_KEY_ID_DIGITS:]}:{str(hasher(dumps(content)))[-_HASH_DIGITS:]}"
+
+
+def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher: SecretHasher) -> LiveValue:
+    """Return the live value of a finding. `result` is that of a resource that was read."""
+    path = parse_path(finding.path)
+    stored = finding.observation.hash if finding.observation else ""
+    is_comparable = bool(stored) and stored.split(":")[0] == hash_live_value(hasher, (), "").split(":")[0]
+    is_masked = MASK in finding.path and finding.kind is not Kind.ADDITION
+    candidates = list(_iter_masked_paths(result, path)) if is_masked else [path]
+    values = [(candidate, read_live_value(result, candidate, finding.kind)) for candidate in candidates]
+    for candidate, value in values if is_comparable else ():
+        if hash_live_value(hasher, candidate, value) == stored:
+            return LiveValue(candidate, value, is_changed=False)
+    if contains_unknown(values) or (is_masked and values and not is_comparable):
+        return LiveValue(path, UNKNOWN, is_changed=None)
+    value = ABSENT if is_masked else values[0][1]
+    shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
+    if MASK not in str(shown) and digest_live_value(shown) == (finding.alerted or finding).digest:
+        return LiveValue(path, value, is_changed=False)
+    # A finding leaves out the elements that other resources add, so its digest is not that of the list.
+    prop = get_property(finding.type, path)
+    is_shared = value is not ABSENT and prop.pattern in prop.rules.owned_by
+    return LiveValue(path, value, True if is_comparable or not (MASK in str(shown) or is_shared) else None)
+
+
+def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
+    """Return the live value or child at a path, ABSENT, or UNKNOWN if it was not read."""
+    if path == (CODE_HASH,):
+        return result.code_hash or UNKNOWN
+    resource_type = result.record.resource_type
+    value = ABSENT if kind is Kind.ADDITION else get_enclosing_value(resource_type, result.live, path)
+    if value is not ABSENT:
+        return value
+    # These gaps are in the expected values.
+    own = result.resolved_baseline.gaps if result.resolved_baseline else ()
+    gaps = (gap for gap in result.resource.gaps if gap.cause is not GapCause.MASKED and gap not in own)
+    if any(gap.hides(path) for gap in gaps) or get_property(resource_type, path).declaration.if_declared:
+        return UNKNOWN
+    parent = find_parent_type(resource_type)
+    collection = next((c for c in (parent.children if parent else ()) if c.name == path[0]), None)
+    try:
+        return result.children.read_definition(collection, path) if collection and result.children else ABSENT
+    except ReadError:
+        return UNKNOWN
+
+
+def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
+    """Return the value or element at a path, or else the text or unkeyed list that the path leads into.
+
+    Returns:
+        ABSENT if there is none, and UNKNOWN if an element with an unknown key could be the one.
+    """
+    if isinstance(root, Mapping) and path[0] not in root:
+        aliases = (root[name] for name in get_aliases(resource_type, str(path[0])) if name in root)
+        root = {**root, path[0]: next(aliases, get_ignoring_case(root, str(path[0])))}
+    for depth, step in enumerate(path):
+        entries = _index_entries(resource_type, root, path[:depth])
+        if entries is None:
+            return root
+        if step not in entries:
+            return (
+                UNKNOWN if any(MASK in key and contains_unknown(entries[key]) for key in entries) else ABSENT
+            )
+        root = entries[str(step)]
+    return root
+
+
+def _index_entries(resource_type: str, value: Any, path: Path) -> Mapping[str, Any] | None:
+    if isinstance(value, list):
+        return index_elements(get_property(resource_type, path), value)
+    return value if isinstance(value, Mapping) else None
+
+
+def _iter_masked_paths(result: ResourceScanResult, path: Path) -> Iterator[Path]:
+    """Yield the live paths that a path with a masked key can stand for."""
+    depth = next(index for index, step in enumerate(path) if MASK in str(step))
+    resource_type, parent = result.record.resource_type, path[:depth]
+    value = get_enclosing_value(resource_type, result.live, parent) if parent else result.live
+    for key in _index_entries(resource_type, value, parent) or ():
+        yield (*parent, key, *path[depth + 1 :])

@@ -1,0 +1,301 @@
+"""A finding stays open while its value is live, and an end that leaves the value live keeps its severity."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from driftwarden.reports.history.model import FindingHistory, TrackedFinding
+from tests.handlers.alerts.memory_aws import build_policy
+from tests.handlers.alerts.watched_stack import (
+    HIDDEN,
+    HISTORY,
+    IGNORE_GROUP,
+    LATEST,
+    SNAPSHOT,
+    WatchedCloudFormationStack,
+    WatchedStack,
+)
+from tests.support.cli import invoke_cli_without_capsys
+
+EDITS = {"Queue": 5, "Admin": 1, "Extra": 2, "Own": 2, "Cost": 1, "Ssh": 1}
+SAFE_VALUES = {"Queue": 30, "Admin": 0, "Extra": 1, "Own": 1, "Cost": 2, "Ssh": 0}
+
+
+@pytest.fixture(params=[WatchedStack, WatchedCloudFormationStack])
+def stack(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+    monkeypatch.setattr("driftwarden.state.ownership.index._cache", {})
+    watched: WatchedStack = request.param(monkeypatch)
+    watched.function_settings["Handler"] = "index.main"
+    assert not watched.scan()
+    return watched
+
+
+def list_open(stack: WatchedStack) -> list[TrackedFinding]:
+    return FindingHistory.parse(stack.objects[stack.get_key(HISTORY)]).open_findings
+
+
+def list_ends(alerts: list[dict[str, Any]]) -> list[str]:
+    return [entry["state"] for alert in alerts for entry in alert["closed"]]
+
+
+def alert_edit(stack: WatchedStack, name: str, **event: Any) -> TrackedFinding:
+    if name == "Handler":
+        stack.function_settings["Handler"] = "other.main"
+    else:
+        stack.live[name] = EDITS.get(name, 5)
+    assert [alert["kind"] for alert in stack.scan(**event)] == ["drift"]
+    (finding,) = list_open(stack)
+    return finding
+
+
+def lose_snapshot(stack: WatchedStack) -> None:
+    stack.objects = {
+        k: body for k, body in stack.objects.items() if not k.startswith(stack.get_key(SNAPSHOT))
+    }
+
+
+def assert_still_open(stack: WatchedStack, before: TrackedFinding) -> None:
+    for _ in range(3):
+        assert (stack.scan(), stack.response["exitStatus"]) == ([], 1)
+        assert [(f.level, f.first_seen, f.state) for f in list_open(stack)] == [
+            (before.level, before.first_seen, "persisting")
+        ]
+
+
+@pytest.mark.parametrize("name", EDITS)
+def test_finding_stays_open_when_its_expected_value_becomes_secret(stack: WatchedStack, name: str) -> None:
+    before = alert_edit(stack, name)
+    stack.hide(name)
+    assert not list_ends(stack.scan())
+    assert_still_open(stack, before)
+    stack.live[name] = SAFE_VALUES[name]
+    assert list_ends(stack.scan()) == ["resolved"]
+
+
+def test_finding_is_not_alerted_again_when_its_path_is_masked_and_unmasked(stack: WatchedStack) -> None:
+    before = alert_edit(stack, "Ssh")
+    stack.hide("Ssh")
+    assert_still_open(stack, before)
+    assert list_open(stack)[0].path.endswith(HIDDEN)
+    stack.overrides.clear()
+    stack.deploy()
+    assert_still_open(stack, before)
+    assert list_open(stack)[0].key == before.key
+
+
+def test_value_that_changes_to_another_unsafe_one_stays_open(stack: WatchedStack) -> None:
+    alert_edit(stack, "Ssh")
+    stack.hide("Ssh")
+    stack.live["Ssh"] = 2
+    stack.overrides["Group"]["SecurityGroupIngress"][-1]["Description"] = HIDDEN
+    stack.deploy()
+    assert not list_ends(stack.scan() + stack.scan())
+    assert [finding.level for finding in list_open(stack)] == ["critical"]
+
+
+@pytest.mark.parametrize("name", ["Queue", "Extra"])
+def test_finding_without_an_expected_value_can_be_accepted(stack: WatchedStack, name: str) -> None:
+    alert_edit(stack, name)
+    stack.hide(name)
+    stack.scan()
+    stack.accept(name)
+    assert (list_ends(stack.scan()), stack.scan(), stack.response["exitStatus"]) == (["accepted"], [], 0)
+    assert len(json.loads(stack.objects[stack.get_key(HISTORY)])["suppressed"]) == 1
+    stack.live[name] -= 1
+    assert [alert["kind"] for alert in stack.scan()] == ["drift"]
+
+
+def test_rule_covers_a_finding_without_an_expected_value_until_it_is_removed(stack: WatchedStack) -> None:
+    alert_edit(stack, "Ssh")
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    stack.scan()
+    stack.hide("Ssh")
+    stack.scan()
+    assert not list_open(stack)
+    del stack.objects[stack.ignore_file]
+    stack.scan()
+    assert [finding.level for finding in list_open(stack)] == ["critical"]
+
+
+@pytest.mark.parametrize(("name", "has_key"), [("Handler", True), ("Handler", False), ("Function", True)])
+def test_new_capture_proves_nothing(
+    stack: WatchedStack, name: str, monkeypatch: pytest.MonkeyPatch, *, has_key: bool
+) -> None:
+    before = alert_edit(stack, name)
+    lose_snapshot(stack)
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key" if has_key else "")
+    assert_still_open(stack, before)
+    stack.function_settings["Handler"], stack.live["Function"] = "index.main", 1
+    assert (list_ends(stack.scan()), stack.scan()) == (["resolved"], [])
+    alert_edit(stack, name)
+
+
+def test_only_a_strict_command_consults_the_history_and_no_revert_writes_from_it(stack: WatchedStack) -> None:
+    alert_edit(stack, "Queue")
+    stack.hide("Queue")
+    stack.scan()
+    plain, strict, revert = (
+        invoke_cli_without_capsys("drift", "Shop", *stack.options, *options)
+        for options in ((), ("--strict",), ("--strict", "--revert", "--remove-undeclared", "--dry-run"))
+    )
+    assert (plain.status, strict.status) == (int(isinstance(stack, WatchedCloudFormationStack)), 1)
+    assert "no longer known" in strict.out
+    assert "could not revert" in revert.output
+
+
+@pytest.mark.parametrize("name", ["Admin", "Handler", "Function"])
+@pytest.mark.parametrize("is_partial", [True, False])
+def test_finding_follows_its_resource_to_another_logical_id(
+    stack: WatchedStack, name: str, monkeypatch: pytest.MonkeyPatch, *, is_partial: bool
+) -> None:
+    monkeypatch.setenv("SECURITY_HUB", "true")
+    before = alert_edit(stack, name)
+    stack.logical_ids[before.logical_id] = "Imported"
+    stack.deploy()
+    assert not stack.scan(only=before.logical_id if is_partial else "")
+    assert_still_open(stack, before)
+    assert [finding.logical_id for finding in list_open(stack)] == ["Imported"]
+    assert sorted(stack.security_hub_states) == ["ACTIVE", "ACTIVE", "ARCHIVED"]
+
+
+def test_edit_that_an_event_found_keeps_its_expected_value_across_a_deploy(stack: WatchedStack) -> None:
+    before = alert_edit(stack, "Handler", only="Function")
+    stack.deploy_runtime("python3.13")
+    assert_still_open(stack, before)
+    assert [f["expected"] for f in json.loads(stack.objects[stack.get_key(LATEST)])["findings"]] == [
+        "index.main"
+    ]
+
+
+def test_capture_follows_its_resource_to_another_logical_id(stack: WatchedStack) -> None:
+    stack.logical_ids["Function"] = "Imported"
+    stack.deploy()
+    assert alert_edit(stack, "Handler").logical_id == "Imported"
+
+
+def test_finding_opens_again_when_its_retained_resource_is_imported(stack: WatchedStack) -> None:
+    alert_edit(stack, "Handler")
+    del stack.logical_ids["Function"]
+    stack.deploy()
+    assert list_ends(stack.scan()) == ["removed"]
+    stack.logical_ids["Function"] = "Imported"
+    stack.deploy()
+    (alert,) = stack.scan() + stack.scan()
+    assert [(entry["logicalId"], entry["path"]) for entry in alert["findings"]] == [("Imported", "Handler")]
+
+
+def test_finding_stays_open_when_a_new_stack_imports_its_resource(monkeypatch: pytest.MonkeyPatch) -> None:
+    stack = WatchedCloudFormationStack(monkeypatch)
+    stack.function_settings["Handler"] = "index.main"
+    stack.scan()
+    before = alert_edit(stack, "Handler")
+    stack.destroy()
+    stack.deploy()
+    assert_still_open(stack, before)
+
+
+def _remove_queue(stack: WatchedStack) -> None:
+    del stack.template["Queue"]
+
+
+def _replace_queue(stack: WatchedStack) -> None:
+    stack.physical_ids["Queue"] += "-2"
+    stack.live["Queue"] = 30
+
+
+@pytest.mark.parametrize(("change", "state"), [(_remove_queue, "removed"), (_replace_queue, "replaced")])
+@pytest.mark.parametrize("is_deleted", [True, False])
+def test_end_keeps_its_severity_unless_the_resource_is_gone(
+    stack: WatchedStack, change: Callable[[WatchedStack], None], state: str, *, is_deleted: bool
+) -> None:
+    level = alert_edit(stack, "Queue").level
+    stack.deleted_queues = {stack.physical_ids["Queue"]} if is_deleted else set()
+    change(stack)
+    stack.deploy()
+    (alert,), text = stack.scan(), stack.messages[0]["email"]
+    expected = ("resolved", None) if is_deleted else ("ended", level)
+    assert (list_ends([alert]), (alert["kind"], alert.get("severity"))) == ([state], expected)
+    assert ("No action is needed" in text, "may still exist" in text) == (is_deleted, not is_deleted)
+    assert not stack.scan()
+
+
+def test_declaration_by_another_stack_keeps_the_severity_and_names_the_stack(stack: WatchedStack) -> None:
+    alert_edit(stack, "Extra")
+    stack.deploy_neighbour(2, "UPDATE_COMPLETE", "UPDATE_COMPLETE")
+    (alert,) = stack.scan()
+    assert (alert["kind"], alert["severity"], list_ends([alert])) == ("ended", "critical", ["declared"])
+    assert "stack Team (us-east-1) declares" in stack.messages[0]["email"]
+    assert not stack.scan()
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_policy_resource_ends_a_finding_only_with_a_known_document(
+    monkeypatch: pytest.MonkeyPatch, *, is_known: bool
+) -> None:
+    stack = WatchedCloudFormationStack(monkeypatch)
+    stack.scan()
+    alert_edit(stack, "Extra")
+    document = build_policy(2)
+    document["Statement"][0]["Action"] = "*" if is_known else {"Ref": "Hidden"}
+    grant = {"PolicyName": "Extra", "Roles": ["worker"], "PolicyDocument": document}
+    resources = {
+        name: (entry["Type"], stack.physical_ids[name], entry["Properties"])
+        for name, entry in stack.api.stacks["Shop"].template["Resources"].items()
+    }
+    stack.api.deploy(
+        "Shop", resources | {"Grant": ("AWS::IAM::Policy", "Extra", grant)}, parameters={"Hidden": "****"}
+    )
+    assert list_ends(stack.scan() + stack.scan()) == (["declared"] if is_known else [])
+    assert len(list_open(stack)) == (not is_known)
+
+
+@pytest.mark.parametrize("name", ["Queue", "Handler"])
+def test_fixed_false_alarm_is_announced_once(
+    stack: WatchedStack, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    alert_edit(stack, name)
+    stack.upgrade()
+    monkeypatch.setattr("driftwarden.compare.split._split_all", lambda *_: [])
+    (alert,) = stack.scan()
+    assert (alert["kind"], "no longer considered drift" in stack.messages[0]["email"]) == ("resolved", True)
+    assert not stack.scan()
+
+
+def test_findings_on_a_deleted_resource_give_way_to_its_deletion(stack: WatchedStack) -> None:
+    alert_edit(stack, "Queue")
+    stack.deleted_queues.add(stack.physical_ids["Queue"])
+    (alert,) = stack.scan()
+    assert [entry["reason"] for entry in alert["closed"]] == ["the resource was deleted"]
+    assert [finding.kind for finding in list_open(stack)] == ["deleted"]
+
+
+def test_value_that_only_a_running_deployment_showed_sends_no_alert(stack: WatchedStack) -> None:
+    stack.lock()
+    stack.live["Function"] = 2
+    stack.function_settings["Handler"] = "other.main"
+    assert not stack.scan()
+    stack.unlock()
+    stack.apply({"Function": 2})
+    stack.deploy_runtime("python3.13")
+    assert (stack.scan(), list_open(stack)) == ([], [])
+
+
+def test_snapshot_is_not_saved_while_the_history_is_unreadable(stack: WatchedStack) -> None:
+    before = alert_edit(stack, "Handler")
+    stack.deploy_runtime("python3.13")
+    stack.scan(fault="GetObject findings/")
+    stack.scan()
+    assert_still_open(stack, before)
+    assert [f["expected"] for f in json.loads(stack.objects[stack.get_key(LATEST)])["findings"]] == [
+        "index.main"
+    ]
+
+
+def test_failure_of_kms_does_not_stop_the_comparison(stack: WatchedStack) -> None:
+    stack.function_settings["Handler"] = "other.main"
+    assert [alert["kind"] for alert in stack.scan(fault="GenerateDataKey")] == ["drift"]
