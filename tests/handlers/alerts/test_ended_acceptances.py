@@ -63,6 +63,13 @@ def test_returned_value_is_quiet_and_the_same_edit_alerts_again(
     assert "suppression" not in finding
 
 
+def test_value_that_returns_before_the_next_scan_is_not_called_accepted(watched: WatchedStack) -> None:
+    accept(watched, "Ssh", 1)
+    watched.live["Ssh"] = 0
+    (alert,) = watched.scan()
+    assert ([entry["state"] for entry in alert["closed"]], alert.get("accepted", [])) == (["resolved"], [])
+
+
 @pytest.mark.parametrize("options", [(), ("--strict",)])
 def test_revert_does_not_open_a_closed_port(watched: WatchedStack, options: tuple[str, ...]) -> None:
     accept(watched, "Ssh", 1)
