@@ -59,7 +59,7 @@ class MemoryAws:
         self.messages: list[dict[str, str]] = []
         self.live = {"Queue": 30, "Function": 1, "Https": 1, "Audit": 1, "Own": 1, "Team": 1}
         self.live |= dict.fromkeys(("Proxy", "Ssh", "Admin", "Extra", "Cost"), 0)
-        self.function_settings: dict[str, str] = {}
+        self.function_settings: dict[str, Any] = {}
         self.deleted_queues: set[str] = set()
         self.fault = ""
         self.denied: set[str] = set()

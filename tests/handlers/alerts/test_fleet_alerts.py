@@ -209,6 +209,17 @@ class TestGrouping:
         assert [alert.get("grouping") for alert in alerts] == ["inventory", None, "cause", "reminder"]
         assert "battery" not in f"{alerts}{new_fleet.account.objects}"
 
+    def test_resources_that_leave_their_stacks_with_a_live_value_keep_their_severity(
+        self, fleet: Shops
+    ) -> None:
+        fleet.edit(*STACKS, Policy=PUBLIC)
+        fleet.run()
+        for name in STACKS:
+            fleet.account.deploy(name, Logs=build_log_group(f"/{name}"))
+        (alert,) = fleet.run() + fleet.run()
+        assert summarize([alert]) == [("ended", "critical", len(STACKS))]
+        assert "may still exist" in alert["text"]
+
 
 class TestFailures:
     @pytest.mark.parametrize("fault", ["PutObject fleets/all/latest", "GetObject reports/"])

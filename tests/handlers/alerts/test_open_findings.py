@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -86,6 +87,23 @@ def test_finding_is_not_alerted_again_when_its_path_is_masked_and_unmasked(stack
     stack.deploy()
     assert_still_open(stack, before)
     assert list_open(stack)[0].key == before.key
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_history_has_no_secret_and_no_digest_that_reveals_one(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, *, has_key: bool
+) -> None:
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key" if has_key else "")
+    objects, records = dict(stack.objects), []
+    for secret in ("hunter2-Quartz-91", "hunter2-Quartz-92"):
+        stack.objects = dict(objects)
+        stack.function_settings["Environment"] = {"Variables": {"DB_PASSWORD": secret}}
+        stack.scan()
+        (finding,) = list_open(stack)
+        assert finding.observation
+        assert (secret in repr(stack.objects), bool(finding.observation.hash)) == (False, has_key)
+        records.append((finding.digest, finding.expectation, replace(finding.observation, hash="")))
+    assert records[0] == records[1]
 
 
 def test_value_that_changes_to_another_unsafe_one_stays_open(stack: WatchedStack) -> None:
