@@ -284,16 +284,19 @@ def test_equivalent_policy_is_no_update(account: Account, iam: Any) -> None:
     assert (ADVICE in revert(account), read()) == (True, False)
 
 
-@pytest.mark.parametrize("is_imported", [False, True])
-def test_attribute_of_an_imported_resource_is_no_evidence(
-    account: Account, iam: Any, is_imported: bool
+@pytest.mark.parametrize(
+    ("block", "is_imported", "is_granted"),
+    [("0.0.0.0/0", False, True), ("0.0.0.0/0", True, False), ("10.0.0.0/16", True, True)],
+)
+def test_attribute_that_an_import_only_declares_is_no_evidence(
+    account: Account, iam: Any, block: str, is_imported: bool, is_granted: bool
 ) -> None:
     kind, group, declared, _, read = prepare_rule(account, iam)
     declared["SecurityGroupIngress"][0]["CidrIp"] = {"Fn::GetAtt": ["Vpc", "CidrBlock"]}
     vpc = account.client("ec2").create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
-    claim = {"CidrBlock": "0.0.0.0/0"}
+    claim = {"CidrBlock": block}
     stack = account.cfn.deploy("Shop", {"It": (kind, group, declared), "Vpc": ("AWS::EC2::VPC", vpc, claim)})
     if is_imported:
         History(stack, "Vpc").adopt(claim)
-    output = revert(account)
-    assert ("0.0.0.0/0" in str(read()), "imported Vpc" in output) == (not is_imported, is_imported)
+    output = revert(account, "--only", "It")
+    assert (block in str(read()), "imported Vpc" in output) == (is_granted, not is_granted)

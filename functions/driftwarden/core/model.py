@@ -132,6 +132,7 @@ class ResourceState:
         is_deployed: Unknown if the resource failed, or another stack's deployment may still change it. It
             then explains no live value.
         is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
+        may_be_imported: Whether CloudFormation may have adopted the resource without applying `properties`.
         schema_date: The date of the bundled schemas when the resource was captured, if a snapshot has it.
         provenance: By dynamic reference.
         unsettled: The properties that a failed cdkd update may have changed.
@@ -164,6 +165,7 @@ class ResourceState:
     no_echo_patterns: tuple[str, ...] = field(default=(), repr=False)
     is_deployed: Answer = YES
     is_retained: bool = False
+    may_be_imported: bool = field(default=False, repr=False, compare=False)
     schema_date: date = date.max
     provenance: Mapping[str, Provenance] = field(default_factory=dict, repr=False)
     unsettled: tuple[str, ...] = ()
@@ -250,8 +252,8 @@ class StackState:
     not be loaded. `is_own` marks a stack of a Driftwarden deployment, which is never reverted.
     `list_relatives` is `StackSource.list_relatives` for this stack.
     `iter_versions` yields the properties with which a resource was deployed, newest first, and UNKNOWN where
-    they are not recorded. The last item is those of its import, or ABSENT if a deployment created it, which
-    cdkd's state is trusted to mean. It raises StateError if the history cannot be read that far.
+    they are not recorded. The last item is those of its import, or ABSENT if a deployment created it. It
+    raises StateError if the history cannot be read that far. cdkd keeps no history.
     `is_stable` is False during a CloudFormation deployment, and after one that failed.
     `deployment_started_at` (ISO 8601) and `deployment_role` describe CloudFormation's last stack operation.
     """
@@ -269,7 +271,7 @@ class StackState:
         default=dict, compare=False, repr=False
     )
     iter_versions: Callable[[str], Iterable[Properties | Marker]] = field(
-        default=lambda _logical_id: [ABSENT], compare=False, repr=False
+        default=lambda _logical_id: (), compare=False, repr=False
     )
     acceptances_error: str = ""
     acceptances_uri: str = ""

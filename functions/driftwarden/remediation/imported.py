@@ -6,61 +6,78 @@ https://docs.aws.amazon.com/AWSCloudFormation/latest/UserGuide/resource-import.h
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import logging
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_element
 from driftwarden.core.difference import Difference
-from driftwarden.core.errors import StateError
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.errors import StateError, log_internal_error
+from driftwarden.core.model import ABSENT, LiveResource, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource import ResourceScanner
 from driftwarden.secrets import MASK
 from driftwarden.secrets.placeholders import REFERENCE_PREFIX
 
+log = logging.getLogger(__name__)
+
+_Origin: TypeAlias = tuple[ResourceState, Path]
+"""A declaration from which a written value comes."""
 _REFUSAL: Final = (
     "this would grant access that may never have been deployed: {}; to apply it, deploy a change to it"
 )
 
 
-def find_import_refusal(scanner: ResourceScanner, record: ResourceState, grant: Difference) -> str:
-    """Return why a write that grants access may restore something that was never deployed, or "".
+def find_import_refusal(
+    scanner: ResourceScanner, record: ResourceState, write: Difference, grants: Callable[[Difference], bool]
+) -> str:
+    """Return why a write may grant access that was never deployed, or "".
 
-    That is so unless CloudFormation created the resource, or an update after its import changed the value.
+    A value was deployed if CloudFormation created the resource, or an update after its import changed it.
+    `grants` rates the write. Events are read only if it returns True.
     """
-    for source, path in _iter_origins(scanner, record, grant):
-        try:
-            if not _was_deployed(scanner, source, path, grant.live):
+    origins = [*_iter_own_origins(record, write), *_iter_attribute_origins(scanner, record, write)]
+    try:
+        for source, path in origins if origins and grants(write) else ():
+            if not _was_deployed(scanner, source, path, write.live):
                 return _REFUSAL.format(
                     f"CloudFormation imported {source.logical_id}, and its events show no later update of "
                     f"this value of {path[0]}"
                 )
-        except StateError as error:
-            return _REFUSAL.format(f"{source.logical_id} may have been imported ({error})")
+    except StateError as error:
+        return _REFUSAL.format(f"an import cannot be ruled out ({error})")
+    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        fault = log_internal_error(log, f"checking the history of {record.logical_id} failed", error)
+        return _REFUSAL.format(f"a value has an unexpected shape ({fault})")
     return ""
 
 
-def _iter_origins(
-    scanner: ResourceScanner, record: ResourceState, grant: Difference
-) -> Iterator[tuple[ResourceState, Path]]:
-    """Yield the declarations from which the written value comes."""
-    if grant.path:
-        yield record, grant.path
-    else:
+def _iter_own_origins(record: ResourceState, write: Difference) -> Iterator[_Origin]:
+    if record.may_be_imported and write.path:
+        yield record, write.path
+    elif record.may_be_imported:
         # An import confirms the identifier of a deleted attachment, and nothing else.
         schema = get_schema(record.resource_type)
         names = sorted(record.properties.keys() - {*(schema.identifier if schema else ())})
         yield from ((record, (name,)) for name in names or record.properties)
-    # `Fn::GetAtt` can resolve to a declared property of another resource, such as a VPC's `CidrBlock`.
-    added = {*iter_strings(grant.expected)} - {*iter_strings(grant.live)}
-    for other in filter(None, map(scanner.state.records.get, record.dependencies)):
-        for name, value in other.properties.items():
+
+
+def _iter_attribute_origins(
+    scanner: ResourceScanner, record: ResourceState, write: Difference
+) -> Iterator[_Origin]:
+    """`Fn::GetAtt` can resolve to what another resource declares but does not have, such as a `CidrBlock`."""
+    added, records = {*iter_strings(write.expected)} - {*iter_strings(write.live)}, scanner.state.records
+    for other in filter(None, map(records.get, record.dependencies)):
+        for name, value in other.properties.items() if other.may_be_imported else ():
             if isinstance(value, str) and value in added and value not in other.physical_id:
-                yield other, (name,)
+                read = read_resource(other, scanner.access, records)
+                if not (isinstance(read, LiveResource) and read.properties.get(name) == value):
+                    yield other, (name,)
 
 
 def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, live: Any) -> bool:

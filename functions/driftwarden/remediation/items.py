@@ -89,11 +89,14 @@ class ItemBuilder:
 
     def find_undeployed_grant(self, difference: Difference) -> str:
         """Return a refusal if a write grants access that only an import declared, or ""."""
-        record = self._result.record
-        grants = not difference.path or classify_update(
-            record, difference.path, difference.live, difference.expected
-        )
-        return find_import_refusal(self._scanner, record, difference) if grants else ""
+        return find_import_refusal(self._scanner, self._result.record, difference, self._may_grant)
+
+    def _may_grant(self, difference: Difference) -> bool:
+        if not difference.path or any(item.reopens_access for item in self._safeguards.list_all(difference)):
+            return True
+        # A group or an ARN that the rating cannot judge counts if it is written, not if it is removed.
+        unrated = () if difference.expected is ABSENT else (UNKNOWN_EFFECT, UNREAD_GROUP)
+        return any(item.reopens_access or item in unrated for item in self._iter_concerns(difference))
 
     def build_refused(self, differences: Iterable[Difference]) -> tuple[PlannedChange, ...]:
         """Build the items for differences that are not reverted."""

@@ -33,10 +33,7 @@ class ResourceHistory:
         """The `ResourceProperties` by logical id, with ABSENT for a creation and None for an import."""
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
-        """Implement `StackState.iter_versions`. A resource that was never updated needs no request."""
-        if self._rows[logical_id]["ResourceStatus"] == "CREATE_COMPLETE":
-            yield ABSENT
-            return
+        """Implement `StackState.iter_versions`."""
         for index in count():
             version = self._get_version(logical_id, index)
             if not isinstance(version, str):

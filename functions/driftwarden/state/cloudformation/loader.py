@@ -162,6 +162,7 @@ class StackLoader(Lookups):
             deployed_at=deployed_at,
             resolved_at=self._stack.get_earliest_resolution(deployed_at),
             has_lossy_text=True,
+            may_be_imported=status != "CREATE_COMPLETE",
             id_verified=record.id_verified and "?" not in record.physical_id,
         )
 
