@@ -478,7 +478,7 @@ def test_planner_refuses_indirect_uses_of_an_administrative_role(cloud: Cloud, k
     name = ADMIN_ROLES[0]
     role = cloud.iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     live = json.dumps(allow("s3:*", Resource="*"))
-    declared = {"PolicyDocument": allow("s3:GetObject", Resource="*")}
+    declared: dict[str, Any] = {"PolicyDocument": allow("s3:GetObject", Resource="*")}
     if kind == "inline":
         cloud.iam.put_role_policy(RoleName=name, PolicyName="p", PolicyDocument=live)
         resource = ("AWS::IAM::Policy", "p", declared | {"PolicyName": "p", "Roles": [name]})
