@@ -132,6 +132,8 @@ class ItemBuilder:
         safeguards = (
             [] if method.cannot else self._assess(removed, removed.expected, dependents, removal=True)
         )
+        if finding.severity.is_leaked_key:  # It is refused, but someone may detach it by hand.
+            self._assess(removed, ABSENT, (), removal=True)
         warnings = tuple(text for text in method.warnings if all(text != s.consequence for s in safeguards))
         fields = self._describe(finding, safeguards) | self._describe_dependents(dependents)
         if not method.cannot:

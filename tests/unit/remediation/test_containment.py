@@ -240,6 +240,7 @@ class TestRequestForStack:
         (refusal,) = limit_plan(plan_stack(details), WHOLE_STACK).refused
         steps = map(str, (*commands.iter_alert_steps(finding), *commands.iter_remediation_steps([finding])))
         assert not finding.revertible
+        assert plan_stack(details).risks
         for text in (finding.severity.reason, refusal.reason, " ".join(steps)):
             assert "key has leaked" in text
             assert "revert" not in text
