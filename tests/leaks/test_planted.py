@@ -168,7 +168,7 @@ class TestApprovalGate:
         for step, outputs in writable.run_gate():
             steps[step] = outputs
             assert_no_leaks(outputs)
-        assert "some approved changes could not be reverted" in steps["notifyOutcome"]["notifyOutcome: email"]
+        assert "the revert failed" in steps["notifyOutcome"]["notifyOutcome: email"]
         assert any(key.startswith("s3 results/") for key in steps["execute"])
 
 
