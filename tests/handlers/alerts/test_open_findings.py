@@ -292,6 +292,16 @@ def test_findings_on_a_deleted_resource_give_way_to_its_deletion(stack: WatchedS
     assert [finding.kind for finding in list_open(stack)] == ["deleted"]
 
 
+def test_edit_of_a_recreated_resource_alerts_without_a_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("SNAPSHOT_KEY_ARN", raising=False)
+    stack = WatchedStack(monkeypatch)
+    stack.scan()
+    stack.deleted_queues.add(stack.physical_ids["Queue"])
+    stack.scan()
+    stack.deleted_queues.clear()
+    assert alert_edit(stack, "Queue").state == "new"
+
+
 def test_value_that_only_a_running_deployment_showed_sends_no_alert(stack: WatchedStack) -> None:
     stack.lock()
     stack.live["Function"] = 2

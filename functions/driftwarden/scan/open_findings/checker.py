@@ -252,13 +252,14 @@ class OpenFindingChecker:
             seen = replace(seen, parts=summary.digests, expected=summary.expected)
         # Several differences can have the same masked path. The first is the one without a number.
         previous = unclaimed.pop(format_path(path), None)
-        moved = None if previous else unclaimed.get(seen.hash) or unclaimed.get(format_path(item.path))
+        same = unclaimed.get(seen.hash) if seen.hash else None
+        moved = None if previous else same or unclaimed.get(format_path(item.path))
         evidence = Evidence(
             expectation=self._expectations.build(result, path),
             observation=seen,
             from_snapshot=item.source is Source.SNAPSHOT,
             previous_key=origin.key if (origin := previous or moved) else "",
-            is_unchanged=not previous and seen.hash in unclaimed,
+            is_unchanged=not previous and same is not None,
         )
         return replace(item, evidence=evidence)
 
