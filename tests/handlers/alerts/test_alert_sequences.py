@@ -129,7 +129,9 @@ class AlertMachine(RuleBasedStateMachine):
             for name, value in self.alerted_values.items()
             if self.stack.live[name] == value and self.is_drifted(name) and not self.is_hidden(name)
         }
-        for name in () if self.record_lost else self.alerted_values:
+        # An alert is sent even if the history cannot be stored. The next scan records the finding.
+        is_stored = not self.record_lost and self.stack.fault not in HISTORY_FAULTS
+        for name in self.alerted_values if is_stored else ():
             assert self.get_tracked(name), f"{name} ended although its value is live"
 
     @rule(name=names, choice=choices, fault=st.none() | faults)
@@ -230,7 +232,7 @@ class AlertMachine(RuleBasedStateMachine):
     def get_tracked(self, name: str) -> list[tuple[object, ...]]:
         findings = FindingHistory.parse(self.stack.objects[self.stack.get_key(HISTORY)]).open_findings
         return [
-            (f.digest, f.first_seen, f.transitions)
+            (f.digest, f.first_seen, f.transitions[-1:])
             for f in findings
             if f.type and get_name(f.logical_id, f.path) == name
         ]

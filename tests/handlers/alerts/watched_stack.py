@@ -156,12 +156,10 @@ class WatchedStack(MemoryAws):
         prop = path.partition(".")[0]
         declared: Any = HIDDEN
         if "." in path:
-            (element,) = _build_properties(resource, dict.fromkeys(self.live, 0) | {name: self.live[name]})[
-                prop
-            ]
-            field = {"SecurityGroupIngress": "CidrIp", "Policies": "PolicyDocument", "Tags": "Value"}.get(
-                prop
-            )
+            only_this = dict.fromkeys(self.live, 0) | {name: self.live[name]}
+            (element,) = _build_properties(resource, only_this)[prop]
+            fields = {"SecurityGroupIngress": "CidrIp", "Policies": "PolicyDocument", "Tags": "Value"}
+            field = fields.get(prop)
             others = _build_properties(resource, self.template | {name: 0})[prop]
             declared = [*others, element | {field: HIDDEN} if field else HIDDEN]
         self.overrides[resource][prop] = declared
@@ -307,9 +305,8 @@ class WatchedCloudFormationStack(WatchedStack):
             self.logical_ids[n]: (TYPES[n], self.physical_ids[n], values) for n, values in template.items()
         }
         parameters = {"Hidden": "****"} if "Hidden" in str(template) else {}
-        for name, entry in (
-            self.api.deploy("Shop", resources, parameters=parameters).template["Resources"].items()
-        ):
+        deployed = self.api.deploy("Shop", resources, parameters=parameters)
+        for name, entry in deployed.template["Resources"].items():
             entry["Metadata"] = {"aws:cdk:path": f"Shop/{name}/Resource"}
         self.set_status(self.status)
 

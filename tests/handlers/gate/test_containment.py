@@ -15,7 +15,7 @@ from tests.handlers.gate.conftest import approve_and_execute, get_id, open_reque
 from tests.handlers.gate.test_printed_inputs import get_last_email
 
 SSH = 'SecurityGroupIngress."tcp:22:198.51.100.7/32"'
-FINDING_ID = re.compile(r"(?<=finding )[\w-]+")
+ID_OR_TIME = re.compile(r"(?<=finding )[\w-]+|\d{4}-[\d-]+T[\d:]+Z")
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
 
 
@@ -84,4 +84,4 @@ def test_request_that_reopens_access_is_delivered_as_the_guide_shows(gate: Any, 
     )
     assert "REOPENS ACCESS" in subject
     assert text.startswith("REOPENS ACCESS")
-    assert FINDING_ID.sub("ID", delivered) in FINDING_ID.sub("ID", guide)
+    assert ID_OR_TIME.sub("", delivered) in ID_OR_TIME.sub("", guide)

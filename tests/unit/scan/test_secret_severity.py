@@ -8,9 +8,12 @@ from unittest.mock import patch
 
 import pytest
 
+from driftwarden.compare.coverage import is_editable
+from driftwarden.compare.rules import get_record_context
 from driftwarden.core.findings import Finding, Source
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves
+from driftwarden.scan.snapshots.capture import is_externally_managed
 from tests.support.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 from tests.unit.scan.test_harmful_changes import CASES, PROTECTIONS, build_properties
@@ -106,14 +109,26 @@ def test_value_that_the_snapshot_hashes_is_rated_by_its_live_value() -> None:
 
 
 EDITS = [*CASES, *([floor, *edit] for floor, _, *edit in PROTECTIONS)]
-SCALAR_EDITS = [case for case in EDITS if case[3][0] not in "-[{"]
+
+
+def is_hashed(kind: str, path: str) -> bool:
+    """Return whether a scan keeps a hash of the live value where the template has a secret."""
+    props = [get_record_context(make_record(kind, {}))]
+    for name in path.split("."):
+        props.append(props[-1].element if name == "*" else props[-1].get_child(name))
+    is_skipped = any(prop.never_read_back or is_externally_managed(prop) for prop in props)
+    return not is_skipped and is_editable(f"AWS::{kind}", props[-1].pattern)
+
+
+SCALAR_EDITS = [
+    case for case in EDITS if case[3][0] not in "-[{" and case[4] != "-" and is_hashed(case[1], case[2])
+]
 
 
 @pytest.mark.parametrize("case", SCALAR_EDITS, ids=lambda case: f"{case[1]}.{case[2]}")
 def test_harmful_edit_of_a_secret_is_rated_high_enough(case: list[str]) -> None:
-    """Not every edit is found, for example at a write-only path. Those that are must reach the floor."""
     floor, kind, path, deployed, live = case
     before, after = (build_properties(path, text) for text in (deployed, live))
     findings = rate("cloudformation", kind, before, json.loads(deployed), after)
     levels = [item.severity.level for item in findings]
-    assert not levels or any(level.is_at_least(SeverityLevel(floor)) for level in levels), levels
+    assert any(level.is_at_least(SeverityLevel(floor)) for level in levels), levels

@@ -58,7 +58,10 @@ _TAG_CONDITIONS: Final = (
 _ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
 """Policies, traffic rules and code, which are rated by their contents instead of a rule for their path."""
 _SAFEST: Final = {r"(?i:true|enabled?)|[A-Z_]+": "OFF", r"[A-Z_]+": "REQUIRED", r"\d+": 1e9, r"[\[{].*": "{}"}
-"""By the form of a live value, what a masked expected value is also taken for, so that it lowers nothing."""
+"""Values to assume for a masked expected value, by a pattern for the live value.
+
+The worst rating counts. For example, a retention period of 7 days is also rated as a change from 1e9 days.
+"""
 _TAG_STRUCTURE_KEYS: Final = frozenset({"Tags", "*", "Key", "Value"})
 
 

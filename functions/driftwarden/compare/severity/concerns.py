@@ -46,6 +46,12 @@ _TUNING: Final = compile_words(
     "seconds delay timeout ttl threshold retry retries window class operator health_check insights tracing "
     "schedule_expression$ missing_data"
 )
+_SELECTION: Final = compile_words(
+    "filters? filtering conditions? patterns? (?<!check_)ports? suspended paused? require[a-z]* versions? "
+    "(?<!element_)(?:status|state) headers? statement mitigation maintenance(?!_window) read_?only "
+    "(?<!element_)id$"
+)
+"""Names that select which requests, events or versions are served."""
 _PLAIN_TEXT: Final = re.compile(
     r"(?!.*(?i:secret|pass|token|key))(?:[A-Z]?[a-z]+(?:[-_ ][a-z]+)?\d?|[A-Z_]+)"
 )
@@ -159,7 +165,7 @@ def _switches_on(leaf: LeafChange) -> bool:
 def _check_setting(leaf: LeafChange) -> Concern | None:
     """Check a change that is rated neither stricter nor unsafe."""
     before, after, name = leaf.before, leaf.after, to_snake_case(map(str, leaf.path))
-    is_limit, is_unclear = bool(_LIMIT.search(name)), is_security_setting(leaf)
+    is_limit, is_unclear = bool(_LIMIT.search(name)), is_security_setting(leaf, _SELECTION)
     if _TUNING.search(name) and not (is_limit or is_unclear):
         return None
     if _switches_on(leaf):

@@ -82,12 +82,6 @@ _DESTINATION: Final = compile_words(
     "(?:destinations?|endpoints?|hosts?|host_?name|webhooks?|buckets?|bucket_name|log_group(?:_name)?)$ "
     "destination_region$ name_servers origin_id$ (?:emails?|email_address(?:es)?|recipients|subscribers?)$"
 )
-_SELECTION: Final = compile_words(
-    "filters? filtering conditions? patterns? (?<!check_)ports? suspended paused? require[a-z]* versions? "
-    "(?<!element_)(?:status|state) headers? statement mitigation maintenance(?!_window) read_?only "
-    "(?<!element_)id$"
-)
-"""Names that select which requests, events or versions are served."""
 _LOCATOR: Final = re.compile(
     r"arn:[\w-]+:|(?:https?|s3|wss?|jdbc:\w+)://|\d{1,3}(?:\.\d{1,3}){3}(?:/\d+)?$"
     r"|(?:acl|ami|dopt|eni|fs|i|igw|nat|pcx|pl|rtb|sg|subnet|tgw(?:-[a-z]+)?|vol|vpce?)-[0-9a-f]+$"
@@ -150,11 +144,11 @@ def is_weakening(leaf: LeafChange) -> bool:
     return not _UNRELATED.search(names.own) and any(_classify_weakening(names, leaf))
 
 
-def is_security_setting(leaf: LeafChange) -> bool:
-    """Return whether a name suggests that some change to the setting affects access, logs or code."""
+def is_security_setting(leaf: LeafChange, *more: re.Pattern[str]) -> bool:
+    """Return whether a name suggests that the setting affects access, logs or code, or matches `more`."""
     name = to_snake_case("Element" if step == "*" else str(step) for step in leaf.path)
     is_log = "Variables" not in leaf.path and _is_log_switch(_Names.from_path(leaf.path))
-    groups = (_EXPOSURE, _PUBLIC, _PROTECTION, _RESTRICTION, _NEGATION, _ACCESS_LIST, _CODE, _SELECTION)
+    groups = (_EXPOSURE, _PUBLIC, _PROTECTION, _RESTRICTION, _NEGATION, _ACCESS_LIST, _CODE, *more)
     return is_log or any(words.search(name) for words in groups)
 
 

@@ -218,7 +218,7 @@ class SnapshotStore:
 
     @cached_property
     def _key(self) -> bytes | None:
-        """The HMAC key, fetched on first use because most stacks need no KMS call."""
+        """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
         encrypted_key = self._before.encrypted_key if self._before else ""
         if self._kms_key is None:
             if encrypted_key:
