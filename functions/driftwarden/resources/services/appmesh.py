@@ -2,19 +2,18 @@
 
 from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
 
+_QUERY_PARAMETERS = {
+    "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,
+    "Spec.HttpRoute.Match.QueryParameters": TERRAFORM_SET,
+}
+
 GATEWAY_ROUTE = ResourceType(
     name="AWS::AppMesh::GatewayRoute",
-    properties={
-        "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,
-        "Spec.HttpRoute.Match.QueryParameters": TERRAFORM_SET,
-    },
+    properties=_QUERY_PARAMETERS,
 )
 
 
 ROUTE = ResourceType(
     name="AWS::AppMesh::Route",
-    properties={
-        "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,
-        "Spec.HttpRoute.Match.QueryParameters": TERRAFORM_SET,
-    },
+    properties=_QUERY_PARAMETERS,
 )

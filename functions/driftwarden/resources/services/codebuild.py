@@ -191,6 +191,8 @@ _UPDATE_VISIBILITY = Write("UpdateProjectVisibility", {"projectArn": "{main.arn}
 _UPDATE_WEBHOOK = CustomWrite(_update_webhook, ("CreateWebhook", "UpdateWebhook", "DeleteWebhook"))
 
 
+_SOURCE_AUTH = Prop(unreadable_reason="CodeBuild does not return source credentials", evidence=UNDOCUMENTED)
+
 PROJECT = ResourceType(
     name="AWS::CodeBuild::Project",
     attributes={"Arn": build_arn_template("codebuild", "project/{id}")},
@@ -253,16 +255,10 @@ PROJECT = ResourceType(
         "SecondarySources": Prop(
             map_items(_SOURCE), empty=[], kind=ComparisonKind.SET, write=_UPDATE_SOURCE, evidence=TERRAFORM
         ),
-        "SecondarySources.*.Auth": Prop(
-            unreadable_reason="CodeBuild does not return source credentials",
-            evidence=UNDOCUMENTED,
-        ),
+        "SecondarySources.*.Auth": _SOURCE_AUTH,
         "ServiceRole": Prop(empty="", write=_SETTINGS, unset=ABSENT),
         "Source": Prop(_SOURCE, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
-        "Source.Auth": Prop(
-            unreadable_reason="CodeBuild does not return source credentials",
-            evidence=UNDOCUMENTED,
-        ),
+        "Source.Auth": _SOURCE_AUTH,
         "SourceVersion": Prop(empty="", write=_UPDATE_SOURCE),
         "Tags": Prop(tag_list, empty=[], write=_SETTINGS, serialize=capitalize_keys()),
         "TimeoutInMinutes": Prop(write=_SETTINGS, unset=60),

@@ -36,17 +36,16 @@ def _is_managed_update(value: ControlledValue) -> bool:
     return is_later_version(old[2], new[2], fixed_parts=2 if options.get("UpdateLevel") == "patch" else 1)
 
 
+_PLATFORM = Prop(
+    controlled_by=accept_if(_is_managed_update),
+    evidence='Elastic Beanstalk Developer Guide, "Managed platform updates"',
+)
+
 ENVIRONMENT = ResourceType(
     name="AWS::ElasticBeanstalk::Environment",
     properties={
         "OptionSettings": Prop(kind=ComparisonKind.AT_LEAST, evidence=RECORDED, initial_value=UNKNOWN),
-        "PlatformArn": Prop(
-            controlled_by=accept_if(_is_managed_update),
-            evidence='Elastic Beanstalk Developer Guide, "Managed platform updates"',
-        ),
-        "SolutionStackName": Prop(
-            controlled_by=accept_if(_is_managed_update),
-            evidence='Elastic Beanstalk Developer Guide, "Managed platform updates"',
-        ),
+        "PlatformArn": _PLATFORM,
+        "SolutionStackName": _PLATFORM,
     },
 )

@@ -3,14 +3,14 @@
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.types import Prop, ResourceType
 
+_RULES = Prop(
+    kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"
+)
+
 MATCHING_WORKFLOW = ResourceType(
     name="AWS::EntityResolution::MatchingWorkflow",
     properties={
-        "ResolutionTechniques.RuleBasedProperties.Rules": Prop(
-            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"
-        ),
-        "ResolutionTechniques.RuleConditionProperties.Rules": Prop(
-            kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"
-        ),
+        "ResolutionTechniques.RuleBasedProperties.Rules": _RULES,
+        "ResolutionTechniques.RuleConditionProperties.Rules": _RULES,
     },
 )

@@ -6,11 +6,10 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import (
+    ASSUMED_SET,
     TERRAFORM_SET,
     Call,
     ListWrite,
@@ -343,8 +342,6 @@ FILE_SYSTEM = ResourceType(
 S3_ACCESS_POINT_ATTACHMENT = ResourceType(
     name="AWS::FSx::S3AccessPointAttachment",
     properties={
-        "OpenZFSConfiguration.FileSystemIdentity.PosixUser.SecondaryGids": Prop(
-            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
-        ),
+        "OpenZFSConfiguration.FileSystemIdentity.PosixUser.SecondaryGids": ASSUMED_SET,
     },
 )

@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.types import ASSUMED_SET, TERRAFORM_SET, Prop, ResourceType
 
 _STATELESS: Final = "RuleGroup.RulesSource.StatelessRulesAndCustomActions"
 _MATCHED: Final = f"{_STATELESS}.StatelessRules.*.RuleDefinition.MatchAttributes"
@@ -33,8 +33,6 @@ FIREWALL_POLICY = ResourceType(
 TLS_INSPECTION_CONFIGURATION = ResourceType(
     name="AWS::NetworkFirewall::TLSInspectionConfiguration",
     properties={
-        "TLSInspectionConfiguration.ServerCertificateConfigurations": Prop(
-            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
-        ),
+        "TLSInspectionConfiguration.ServerCertificateConfigurations": ASSUMED_SET,
     },
 )

@@ -7,12 +7,11 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.s3 import rules
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, tag_list, wrap_items
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
-from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ASSUMED_SET, Call, Prop, ResourceType
 
 
 def _build_bucket_arn(context: ResourceRead) -> Any:
@@ -121,7 +120,7 @@ DIRECTORY_BUCKET = ResourceType(
             response_path="LifecycleConfiguration",
             convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_lifecycle(response)),
         ),
-        "LifecycleConfiguration.Rules": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "LifecycleConfiguration.Rules": ASSUMED_SET,
         "LifecycleConfiguration.Rules.*.Filter": Prop(
             successor=lambda conditions: conditions or {}, evidence="LifecycleRule reference"
         ),

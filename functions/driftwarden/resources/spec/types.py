@@ -32,7 +32,7 @@ from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
-from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.writes import (
@@ -46,6 +46,7 @@ from driftwarden.resources.spec.writes import (
 )
 
 __all__ = [
+    "ASSUMED_SET",
     "TERRAFORM_SET",
     "AnyWrite",
     "Call",
@@ -242,6 +243,9 @@ class Prop:
 
 TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)
 """A list that is unordered according to Terraform's AWS provider, but not to its registry schema."""
+
+ASSUMED_SET: Final = Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED)
+"""A list whose meaning suggests that it is unordered."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

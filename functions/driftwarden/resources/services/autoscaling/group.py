@@ -219,6 +219,8 @@ _NOTIFICATIONS = ListWrite(
 _TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 
+_ATTACHED_IDS = Prop(empty=[], write=_ATTACH, warn=_DETACH_WARNING, owned_by=find_traffic_source_ids)
+
 AUTO_SCALING_GROUP = ParentType(
     name="AWS::AutoScaling::AutoScalingGroup",
     deploy_inputs=("InstanceId", "SkipZonalShiftValidation"),
@@ -315,9 +317,7 @@ AUTO_SCALING_GROUP = ParentType(
         "LifecycleHookSpecificationList": Prop(
             _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=find_managed_hooks
         ),
-        "LoadBalancerNames": Prop(
-            empty=[], write=_ATTACH, warn=_DETACH_WARNING, owned_by=find_traffic_source_ids
-        ),
+        "LoadBalancerNames": _ATTACHED_IDS,
         "MaxInstanceLifetime": Prop(write=_GROUP, unset=0),
         "MaxSize": Prop(
             empty=0,
@@ -362,12 +362,7 @@ AUTO_SCALING_GROUP = ParentType(
         "PlacementGroup": Prop(non_empty(), write=_GROUP, unset=""),
         "ServiceLinkedRoleARN": Prop(write=_GROUP),
         "Tags": Prop(read=_read_tags, empty=[], write=_TAG),
-        "TargetGroupARNs": Prop(
-            empty=[],
-            write=_ATTACH,
-            warn=_DETACH_WARNING,
-            owned_by=find_traffic_source_ids,
-        ),
+        "TargetGroupARNs": _ATTACHED_IDS,
         "TerminationPolicies": Prop(
             empty=[], write=_GROUP, unset=["Default"], initial_value=["Default"], evidence=RECORDED
         ),

@@ -13,7 +13,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import CustomWrite, Write
+from driftwarden.resources.spec.types import CustomWrite, Prop, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 _READY_STATUSES: Final = (None, "ACTIVE")
 _PENDING_ENCRYPTION_STATUSES: Final = ("ENABLING", "DISABLING", "UPDATING")
@@ -166,3 +167,15 @@ def update_contributor_insights(
         return response.get("ContributorInsightsStatus") not in _PENDING_INSIGHTS_STATUSES
 
     update.poll(has_finished)
+
+
+TTL_ATTRIBUTE: Final = Prop(
+    refuse=RevertWarning(
+        "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
+        changes_ttl_attribute,
+    )
+)
+DELETION_PROTECTION: Final = Prop(
+    write=PROTECTION, unset=False, warn=RevertWarning("deletion protection is disabled", becomes(False))
+)
+TTL_WARNING: Final = RevertWarning("expired items are deleted", enables_ttl)

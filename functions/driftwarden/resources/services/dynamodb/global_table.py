@@ -304,11 +304,7 @@ GLOBAL_TABLE = ParentType(
             warn="the billing mode can be switched only once a day",
             refuse=RevertWarning("every replica would need capacity settings", becomes("PROVISIONED")),
         ),
-        "DeletionProtectionEnabled": Prop(
-            write=changes.PROTECTION,
-            unset=False,
-            warn=RevertWarning("deletion protection is disabled", becomes(False)),
-        ),
+        "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
         "GlobalSecondaryIndexes": Prop(
             kind=KeyedList(("IndexName",)), evidence=TERRAFORM, controlled_by=resolve_index_warm_throughput
         ),
@@ -331,17 +327,9 @@ GLOBAL_TABLE = ParentType(
         "TableType": Prop(unreadable_reason="no API returns it", evidence=NOT_IN_RESPONSE),
         "TimeToLiveSpecification": Prop(
             write=changes.TTL,
-            warn=RevertWarning(
-                "expired items are deleted",
-                changes.enables_ttl,
-            ),
+            warn=changes.TTL_WARNING,
         ),
-        "TimeToLiveSpecification.AttributeName": Prop(
-            refuse=RevertWarning(
-                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
-                changes.changes_ttl_attribute,
-            )
-        ),
+        "TimeToLiveSpecification.AttributeName": changes.TTL_ATTRIBUTE,
         "WarmThroughput": Prop(controlled_by=resolve_warm_throughput, evidence=BUG_REPORT),
         "WriteOnDemandThroughputSettings": Prop(
             write=changes.SETTINGS,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
@@ -128,6 +129,12 @@ def _build_autoscaled_prop(level: str, kind: str) -> Prop:
     return Prop(autoscaled_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
 
 
+_WARM_UNITS = Prop(refuse=RevertWarning("warm throughput can only rise", decreases))
+
+_build_setting_call = partial(
+    Call, params={"TableName": "{id}"}, not_configured_codes=settings.NOT_CONFIGURED
+)
+
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
     deploy_inputs=("ImportSourceSpecification",),
@@ -148,20 +155,12 @@ TABLE = ParentType(
             result_key="tags",
             paginate=True,
         ),
-        Call(
+        _build_setting_call(
             "DescribeContinuousBackups",
-            {"TableName": "{id}"},
             result_path="ContinuousBackupsDescription.PointInTimeRecoveryDescription",
             result_key="recovery",
-            not_configured_codes=settings.NOT_CONFIGURED,
         ),
-        Call(
-            "DescribeTimeToLive",
-            {"TableName": "{id}"},
-            result_path="TimeToLiveDescription",
-            result_key="expiry",
-            not_configured_codes=settings.NOT_CONFIGURED,
-        ),
+        _build_setting_call("DescribeTimeToLive", result_path="TimeToLiveDescription", result_key="expiry"),
         Call(
             "GetResourcePolicy",
             {"ResourceArn": "{main.TableArn}"},
@@ -169,19 +168,12 @@ TABLE = ParentType(
             result_key="policy",
             not_configured_codes=(*settings.NOT_CONFIGURED, "PolicyNotFoundException"),
         ),
-        Call(
+        _build_setting_call(
             "DescribeKinesisStreamingDestination",
-            {"TableName": "{id}"},
             result_path="KinesisDataStreamDestinations",
             result_key="streams",
-            not_configured_codes=settings.NOT_CONFIGURED,
         ),
-        Call(
-            "DescribeContributorInsights",
-            {"TableName": "{id}"},
-            result_key="insights",
-            not_configured_codes=settings.NOT_CONFIGURED,
-        ),
+        _build_setting_call("DescribeContributorInsights", result_key="insights"),
     ),
     update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
     batches=(build_tag_batch("ListTagsOfResource", build_arn_template("dynamodb", "table/{id}")),),
@@ -206,11 +198,7 @@ TABLE = ParentType(
         "ContributorInsightsSpecification": Prop(
             settings.convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
         ),
-        "DeletionProtectionEnabled": Prop(
-            write=changes.PROTECTION,
-            unset=False,
-            warn=RevertWarning("deletion protection is disabled", becomes(False)),
-        ),
+        "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
         "GlobalSecondaryIndexes": Prop(
             read=_read_global_indexes,
             kind=KeyedList(("IndexName",)),
@@ -311,18 +299,10 @@ TABLE = ParentType(
             response_path="expiry",
             default={"Enabled": False},
             write=changes.TTL,
-            warn=RevertWarning(
-                "expired items are deleted",
-                changes.enables_ttl,
-            ),
+            warn=changes.TTL_WARNING,
             evidence="Terraform's aws_dynamodb_table: ttl",
         ),
-        "TimeToLiveSpecification.AttributeName": Prop(
-            refuse=RevertWarning(
-                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
-                changes.changes_ttl_attribute,
-            )
-        ),
+        "TimeToLiveSpecification.AttributeName": changes.TTL_ATTRIBUTE,
         "VectorIndexes": Prop(non_empty(map_items(settings.vector_index))),
         "WarmThroughput": Prop(
             read=_read_warm_throughput,
@@ -332,12 +312,8 @@ TABLE = ParentType(
             evidence=UNDOCUMENTED,
             controlled_by=capacity.resolve_warm_throughput,
         ),
-        "WarmThroughput.ReadUnitsPerSecond": Prop(
-            refuse=RevertWarning("warm throughput can only rise", decreases)
-        ),
-        "WarmThroughput.WriteUnitsPerSecond": Prop(
-            refuse=RevertWarning("warm throughput can only rise", decreases)
-        ),
+        "WarmThroughput.ReadUnitsPerSecond": _WARM_UNITS,
+        "WarmThroughput.WriteUnitsPerSecond": _WARM_UNITS,
     },
     dependencies=capacity.TABLE_DEPENDENCIES,
     writes=(

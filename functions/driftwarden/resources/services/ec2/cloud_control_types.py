@@ -9,21 +9,20 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, UNDOCUMENTED
+from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.supplement import build_object_reader
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ASSUMED_SET, TERRAFORM_SET, Call, Prop, ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+
+_PRIVATE_ADDRESSES = Prop(
+    kind=ComparisonKind.SET, evidence="PrivateIpAddressSpecification reference: the primary one is marked"
+)
 
 EC2_FLEET = ResourceType(
     name="AWS::EC2::EC2Fleet",
     properties={
-        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.Ipv6Addresses": Prop(
-            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
-        ),
-        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.PrivateIpAddresses": Prop(
-            kind=ComparisonKind.SET,
-            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
-        ),
+        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.Ipv6Addresses": ASSUMED_SET,
+        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.PrivateIpAddresses": _PRIVATE_ADDRESSES,
     },
 )
 
@@ -65,10 +64,7 @@ LAUNCH_TEMPLATE = ResourceType(
         "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": TERRAFORM_SET,
         "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": TERRAFORM_SET,
         "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": TERRAFORM_SET,
-        "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": Prop(
-            kind=ComparisonKind.SET,
-            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
-        ),
+        "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": _PRIVATE_ADDRESSES,
         "LaunchTemplateData.SecurityGroupIds": _NEVER_DEFAULTED,
         "LaunchTemplateData.SecurityGroups": _NEVER_DEFAULTED,
         "LaunchTemplateData.UserData": _NEVER_DEFAULTED,

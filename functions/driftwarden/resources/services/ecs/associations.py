@@ -1,8 +1,8 @@
 """Amazon ECS: the types that Cloud Control reads."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.sources import RECORDED, UNDOCUMENTED
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import ASSUMED_SET, TERRAFORM_SET, Prop, ResourceType
 
 CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(
     name="AWS::ECS::ClusterCapacityProviderAssociations",
@@ -13,7 +13,7 @@ CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(
 DAEMON_TASK_DEFINITION = ResourceType(
     name="AWS::ECS::DaemonTaskDefinition",
     properties={
-        "ContainerDefinitions.*.MountPoints": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "ContainerDefinitions.*.MountPoints": ASSUMED_SET,
     },
 )
 

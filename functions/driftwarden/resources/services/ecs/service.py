@@ -182,6 +182,8 @@ def _drop_daemon_count(model: Model, _: Properties) -> None:
         drop_fields(model, "DesiredCount")
 
 
+_TARGET_GROUP_OF_PAIR = Prop(controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT)
+
 SERVICE = ResourceType(
     name="AWS::ECS::Service",
     deploy_inputs=("ForceNewDeployment",),
@@ -257,12 +259,8 @@ SERVICE = ResourceType(
             kind=ComparisonKind.SET,
             evidence=TERRAFORM,
         ),
-        "LoadBalancers.*.AdvancedConfiguration.AlternateTargetGroupArn": Prop(
-            controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT
-        ),
-        "LoadBalancers.*.TargetGroupArn": Prop(
-            controlled_by=accept_if(is_other_group_of_pair), evidence=BUG_REPORT
-        ),
+        "LoadBalancers.*.AdvancedConfiguration.AlternateTargetGroupArn": _TARGET_GROUP_OF_PAIR,
+        "LoadBalancers.*.TargetGroupArn": _TARGET_GROUP_OF_PAIR,
         "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
         "PlacementConstraints": Prop(
             capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=TERRAFORM

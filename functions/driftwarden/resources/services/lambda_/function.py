@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
@@ -105,6 +106,8 @@ _FUNCTION_TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{main.FunctionArn}"}, serialize_tags=tag_map
 )
 
+_build_setting_call = partial(Call, params={"FunctionName": "{id}"}, not_configured_codes=_NOT_FOUND)
+
 FUNCTION = ParentType(
     name="AWS::Lambda::Function",
     deploy_inputs=("PublishToLatestPublished",),
@@ -118,34 +121,15 @@ FUNCTION = ParentType(
         Call(
             "GetFunction", {"FunctionName": "{id}"}, result_path=_extract_configuration, status_path="State"
         ),
-        Call(
-            "GetFunctionRecursionConfig",
-            {"FunctionName": "{id}"},
-            result_key="recursion",
-            not_configured_codes=_NOT_FOUND,
-        ),
-        Call(
+        _build_setting_call("GetFunctionRecursionConfig", result_key="recursion"),
+        _build_setting_call(
             "GetFunctionConcurrency",
-            {"FunctionName": "{id}"},
             result_key="concurrency",
-            not_configured_codes=_NOT_FOUND,
             skip_if=lambda context: context.get("main.Concurrency") is ABSENT,
             cached_path="main.Concurrency",
         ),
-        Call(
-            "GetRuntimeManagementConfig",
-            {"FunctionName": "{id}"},
-            result_key="runtime",
-            not_configured_codes=_NOT_FOUND,
-            when=_is_zip_package,
-        ),
-        Call(
-            "GetFunctionCodeSigningConfig",
-            {"FunctionName": "{id}"},
-            result_key="signing",
-            not_configured_codes=_NOT_FOUND,
-            when=_is_zip_package,
-        ),
+        _build_setting_call("GetRuntimeManagementConfig", result_key="runtime", when=_is_zip_package),
+        _build_setting_call("GetFunctionCodeSigningConfig", result_key="signing", when=_is_zip_package),
         Call(
             "GetFunctionScalingConfig",
             # The version that CloudFormation publishes for functions on managed instances.

@@ -247,26 +247,20 @@ DB_CLUSTER = ParentType(
 GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::RDS::GlobalCluster")
 
 
+_PARAMETERS = {
+    "Parameters": Prop(never_defaulted=True, evidence="DescribeDBParameters reference: the source is user")
+}
+
 DB_PARAMETER_GROUP = ResourceType(
     name="AWS::RDS::DBParameterGroup",
-    properties={
-        "Parameters": Prop(
-            never_defaulted=True,
-            evidence="DescribeDBParameters reference: the source is user",
-        )
-    },
+    properties=_PARAMETERS,
     follow_up=REBOOT,
 )
 
 
 DB_CLUSTER_PARAMETER_GROUP = ResourceType(
     name="AWS::RDS::DBClusterParameterGroup",
-    properties={
-        "Parameters": Prop(
-            never_defaulted=True,
-            evidence="DescribeDBParameters reference: the source is user",
-        )
-    },
+    properties=_PARAMETERS,
     follow_up=REBOOT,
 )
 

@@ -74,6 +74,14 @@ def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> I
         yield declared + max(10, declared / 10), get_setting(record, "MaxAllocatedStorage")
 
 
+_GP3_PERFORMANCE = Prop(
+    write=_MODIFY_IMMEDIATELY,
+    refuse=modify.UNSET_REFUSAL,
+    warn=modify.STORAGE_WARNING,
+    controlled_by=accept_if(maintenance.is_storage_baseline),
+    evidence='RDS User Guide, "gp3 storage"',
+)
+
 _PROPERTIES: Final = {
     "AdditionalStorageVolumes": Prop(
         map_items(_VOLUME), kind=KeyedList(("VolumeName",)), evidence="AdditionalStorageVolume reference"
@@ -158,13 +166,7 @@ _PROPERTIES: Final = {
         controlled_by=accept_if(maintenance.is_instance_upgrade),
         evidence="CreateDBInstance reference",
     ),
-    "Iops": Prop(
-        write=_MODIFY_IMMEDIATELY,
-        refuse=modify.UNSET_REFUSAL,
-        warn=modify.STORAGE_WARNING,
-        controlled_by=accept_if(maintenance.is_storage_baseline),
-        evidence='RDS User Guide, "gp3 storage"',
-    ),
+    "Iops": _GP3_PERFORMANCE,
     "KmsKeyId": Prop(),
     "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
     "ManageMasterUserPassword": common.MANAGED_PASSWORD,
@@ -218,13 +220,7 @@ _PROPERTIES: Final = {
     "ReplicaMode": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
     "SourceDBClusterIdentifier": Prop(response_path="ReadReplicaSourceDBClusterIdentifier"),
     "StorageEncrypted": Prop(),
-    "StorageThroughput": Prop(
-        write=_MODIFY_IMMEDIATELY,
-        refuse=modify.UNSET_REFUSAL,
-        warn=modify.STORAGE_WARNING,
-        controlled_by=accept_if(maintenance.is_storage_baseline),
-        evidence='RDS User Guide, "gp3 storage"',
-    ),
+    "StorageThroughput": _GP3_PERFORMANCE,
     "StorageType": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
     "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
     "TdeCredentialArn": Prop(),
