@@ -39,7 +39,6 @@ def build_approval_request(
     token: str = "",
     requested_at: datetime,
     timeout_seconds: int,
-    hidden_warnings: int = 0,
 ) -> ApprovalRequest:
     """Build an approval request that expires `timeout_seconds` after `requested_at`."""
     return ApprovalRequest(
@@ -56,7 +55,6 @@ def build_approval_request(
         reason=run.reason,
         requested_at=format_timestamp(requested_at),
         expires_at=format_timestamp(requested_at + timedelta(seconds=timeout_seconds)),
-        hidden_warnings=hidden_warnings,
     )
 
 

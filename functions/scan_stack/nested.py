@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from typing import Any, TypeAlias
 
 from driftwarden.core.errors import DriftwardenError, PublishError, StateNotFound
+from driftwarden.core.exit_codes import combine_exit_codes
 from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.history.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -70,6 +71,5 @@ def scan_with_nested(root: StackRef, scan: StackScan, excluded: Collection[str])
     response, *nested = responses
     if not nested:
         return response
-    statuses = {entry.get("exitStatus", 0) for entry in responses}
-    # As in `cdkd drift`, drift (1) takes precedence over an incomplete comparison (2).
-    return response | {"exitStatus": 1 if 1 in statuses else max(statuses), "nested": nested}
+    status = combine_exit_codes(*(entry.get("exitStatus", 0) for entry in responses))
+    return response | {"exitStatus": status, "nested": nested}

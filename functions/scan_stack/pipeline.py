@@ -188,10 +188,8 @@ def _load_state(store: StackSource, event: ScanEvent) -> StackState | None:
 
 def _build_destroyed_scan(event: ScanEvent, state_clients: Clients) -> CompletedScan:
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
-    state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(bucket="", key="", etag=""))
-    report = StackReport(
-        ref=event.ref, findings=(), warnings=("The stack was destroyed: its state no longer exists.",)
-    )
+    state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""))
+    report = StackReport(ref=event.ref, warnings=("The stack was destroyed: its state no longer exists.",))
     clients = create_resource_clients(event, (), state_clients)
     attributor = Attributor(state=state, findings=report.findings, clients=clients)
     return CompletedScan(report, attributor, is_destroyed=True)

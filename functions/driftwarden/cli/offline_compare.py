@@ -163,7 +163,7 @@ def _build_state(case: Mapping[str, Any], record: ResourceState) -> StackState:
     records = {name: _parse_resource(sibling, name) for name, sibling in siblings.items()}
     records[record.logical_id] = record
     ref = StackRef(str(case.get("stack", "")), str(case.get("region", "")))
-    return StackState(ref=ref, version=1, records=records, origin=StateOrigin(bucket="", key="", etag=""))
+    return StackState(ref=ref, version=1, records=records, origin=StateOrigin(etag=""))
 
 
 def _parse_resource(case: Any, logical_id: str) -> ResourceState:

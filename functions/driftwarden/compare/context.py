@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import chain
 
 from driftwarden.core.difference import Difference
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import NO_OTHER_STACKS, OtherStacks, ResourceState
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 
@@ -29,11 +30,8 @@ class ComparisonContext:
     by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        by_type: dict[str, list[ResourceState]] = {}
-        for record in self.siblings.values():
-            if record.is_deployed.is_yes:
-                by_type.setdefault(get_lookup_type(record), []).append(record)
-        object.__setattr__(self, "by_type", by_type)
+        deployed = (record for record in self.siblings.values() if record.is_deployed.is_yes)
+        object.__setattr__(self, "by_type", group_by(deployed, get_lookup_type))
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Iterate over the stack's resources of the given types."""

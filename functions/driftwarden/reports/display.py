@@ -17,6 +17,7 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.formatting.change_summary import format_change_summary, summarize_change
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SeverityLevel, StackRef
@@ -195,8 +196,7 @@ def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
         f"{resource.logical_id}:{format_path(gap.path)}".removesuffix(":")
         for resource, gap in sort_gaps(resources)
     ]
-    more = f" and {len(names) - _MAX_NAMED_GAPS:,} more" if len(names) > _MAX_NAMED_GAPS else ""
-    return escape_controls(f"not compared: {', '.join(names[:_MAX_NAMED_GAPS])}{more}") if names else ""
+    return escape_controls(f"not compared: {join_names(names, _MAX_NAMED_GAPS)}") if names else ""
 
 
 def list_unsupported(resources: Iterable[ResourceResult]) -> list[str]:

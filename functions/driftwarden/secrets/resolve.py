@@ -78,8 +78,8 @@ class ReferenceResolver(Protocol):
 class OfflineResolver:
     """A resolver that makes no AWS calls, for offline comparisons."""
 
-    def __init__(self, redactor: Redactor | None = None) -> None:
-        self.redactor = redactor or Redactor()
+    def __init__(self) -> None:
+        self.redactor = Redactor()
 
     def resolve_all(
         self, record: ResourceState, state: StackState, live: Properties | None = None

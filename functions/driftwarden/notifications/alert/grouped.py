@@ -15,7 +15,7 @@ from typing import Any, Final
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
-from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
@@ -153,8 +153,7 @@ def _format_heading(group: Sequence[Update]) -> str:
     reason = finding and (finding.end_reason if cause.kind == "ended" else finding.reason)
     suffix = f": {shorten_middle(reason, _TEXT_LENGTH)}" if reason else ""
     accounts = [*dict.fromkeys(account for update in group for account in update.other_accounts)]
-    more = f" and {len(rest):,} more" if (rest := accounts[_MAX_ACCOUNTS:]) else ""
-    named = f" Other accounts: {', '.join(accounts[:_MAX_ACCOUNTS])}{more}." if accounts else ""
+    named = f" Other accounts: {join_names(accounts, _MAX_ACCOUNTS)}." if accounts else ""
     return f"{level}: {_format_topic(cause)} in {_format_scope(group)}{variants}{suffix}.{named}"
 
 

@@ -73,10 +73,6 @@ class Shape:
         return bool(self.node.get("unordered"))
 
     @property
-    def unique(self) -> bool:
-        return bool(self.node.get("unique"))
-
-    @property
     def case_insensitive(self) -> bool:
         """Whether this is an enum whose values remain distinct when case is ignored."""
         return bool(self.node.get("caseless"))

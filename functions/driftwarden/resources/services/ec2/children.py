@@ -25,7 +25,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Write
 
 _ANYWHERE: Final = ("0.0.0.0/0", "::/0")
-_DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
+DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
 _VPC_ARN: Final = build_arn_template("ec2", "vpc/{id}")
 _ENDED_STATES: Final = frozenset(
     {"deleted", "deleting", "detached", "detaching", "expired", "failed", "rejected"}
@@ -200,7 +200,7 @@ VPC_CHILDREN = (
 
 
 def _get_destination(route: Child) -> str:
-    return normalize_cidr(next((str(route[name]) for name in _DESTINATIONS if route.get(name)), ""))
+    return normalize_cidr(next((str(route[name]) for name in DESTINATIONS if route.get(name)), ""))
 
 
 def _is_implicit_route(route: Child, _: ChildRead) -> bool:
@@ -232,7 +232,7 @@ def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> 
 
 def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
     route = read.get("child")
-    return {"RouteTableId": read.id} | {name: route[name] for name in _DESTINATIONS if route.get(name)}
+    return {"RouteTableId": read.id} | {name: route[name] for name in DESTINATIONS if route.get(name)}
 
 
 ROUTE_TABLE_CHILDREN = (

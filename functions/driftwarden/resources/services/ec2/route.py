@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.services.ec2.children import ROUTE_TABLE_CHILDREN
+from driftwarden.resources.services.ec2.children import DESTINATIONS, ROUTE_TABLE_CHILDREN
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import normalize_cidr, tag_list
@@ -19,8 +19,6 @@ from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
 
 _ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
-
-_DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
 
 
 def _find_sibling_routes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
@@ -52,7 +50,7 @@ ROUTE_TABLE = ParentType(
 
 
 def _matches_route(route: Mapping[str, Any], context: ResourceRead) -> bool:
-    return any(_matches_destination(route.get(name), context) for name in _DESTINATIONS)
+    return any(_matches_destination(route.get(name), context) for name in DESTINATIONS)
 
 
 def _matches_destination(destination: str | None, context: ResourceRead) -> bool:
@@ -92,7 +90,7 @@ def _check_not_propagated(update: ResourceUpdate) -> None:
 
 def _finalize_replace_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the ReplaceRoute request. Deleting and recreating the route would interrupt traffic."""
-    destination = [name for name in _DESTINATIONS if update.live.get(name)]
+    destination = [name for name in DESTINATIONS if update.live.get(name)]
     target = _select_target(update)
     target_params = {"LocalTarget": True} if target == ("GatewayId", "local") else dict([target])
     return {**request, destination[0]: update.parts[1], **target_params}
