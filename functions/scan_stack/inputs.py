@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from functools import cache, partial
+from functools import partial
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import ConfigurationError
@@ -11,6 +11,7 @@ from driftwarden.core.evidence import Observation
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model import DeletedResource, ResourceState
 from driftwarden.reports.history.evidence import ScanInputs
+from driftwarden.reports.history.model import TrackedFinding
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
@@ -32,7 +33,6 @@ def build_inputs(
     state, minutes = scanned.attributor.state, environment.scan_interval_minutes
     if environment.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
-    is_deleted = cache(partial(_is_deleted, event))
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
         revision="" if scanned.has_unsent_rules else state.origin.etag,
@@ -45,22 +45,21 @@ def build_inputs(
         lacks_acceptances=bool(state.acceptances_error),
         redactor=redactor,
         ends=scanned.ends,
-        is_deleted=lambda finding: is_deleted(
-            finding.type, finding.physical_id, (finding.observation or Observation()).provisioned_by
-        ),
+        is_deleted=partial(_is_deleted, event),
     )
 
 
-def _is_deleted(event: ScanEvent, resource_type: str, physical_id: str, provisioned_by: str) -> bool:
-    """Return whether AWS confirms that a resource is gone. A reader that needs more than the id cannot."""
+def _is_deleted(event: ScanEvent, finding: TrackedFinding) -> bool:
+    """Return whether AWS confirms that the resource of a finding is gone."""
+    seen = finding.observation or Observation()
     record = ResourceState(
-        logical_id=resource_type,
-        resource_type=resource_type,
-        physical_id=physical_id,
-        properties={},
-        provisioned_by=provisioned_by,
+        logical_id=finding.logical_id,
+        resource_type=finding.type,
+        physical_id=finding.physical_id,
+        properties=seen.references or {},
+        provisioned_by=seen.provisioned_by,
     )
-    if not physical_id or MASK in physical_id:
+    if not record.physical_id or MASK in f"{record.physical_id} {seen.references}":
         return False
     try:
         # The scan's session allows only the types that the stack still has.

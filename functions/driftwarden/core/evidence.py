@@ -48,6 +48,8 @@ class Observation:
         parts: Digests of the redacted value or, for a list, of each unexpected element. None if a capture
             cannot absorb the finding.
         expected: The expected value if it is a scalar and no secret, otherwise None.
+        expected_hash: The expected value in the form of `hash`, or "" if it was not known.
+        references: Properties that only name resources of the stack. A policy is read through its `Roles`.
         provisioned_by: Selects the reader of the resource (see `ResourceState`).
         built_in_level: The severity before a rule overrode it.
         is_provisional: Only scans during a deployment saw the finding.
@@ -57,6 +59,8 @@ class Observation:
     hash: str = ""
     parts: tuple[str, ...] | None = None
     expected: Any = None
+    expected_hash: str = ""
+    references: dict[str, Any] | None = None
     provisioned_by: str = "sdk"
     built_in_level: SeverityLevel | None = None
     is_provisional: bool = False

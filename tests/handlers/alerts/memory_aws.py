@@ -120,6 +120,8 @@ class MemoryAws:
             key = request.get("CiphertextBlob") or os.urandom(32)
             return {"CiphertextBlob": key, "Plaintext": key[::-1]}
         if operation == "GetRolePolicy":
+            if not self.live[request["PolicyName"]]:
+                raise _error("NoSuchEntity")
             return {**request, "PolicyDocument": build_policy(self.live[request["PolicyName"]])}
         rules = [
             {

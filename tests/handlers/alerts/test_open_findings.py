@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
-from tests.handlers.alerts.memory_aws import build_policy
+from tests.handlers.alerts.memory_aws import MANAGED, build_policy
 from tests.handlers.alerts.watched_stack import (
     HIDDEN,
     HISTORY,
@@ -102,7 +102,9 @@ def test_history_has_no_secret_and_no_digest_that_reveals_one(
         (finding,) = list_open(stack)
         assert finding.observation
         assert (secret in repr(stack.objects), bool(finding.observation.hash)) == (False, has_key)
-        records.append((finding.digest, finding.expectation, replace(finding.observation, hash="")))
+        assert bool(finding.observation.expected_hash) == has_key
+        unkeyed = replace(finding.observation, hash="", expected_hash="")
+        records.append((finding.digest, finding.expectation, unkeyed))
     assert records[0] == records[1]
 
 
@@ -327,3 +329,108 @@ def test_snapshot_is_not_saved_while_the_history_is_unreadable(stack: WatchedSta
 def test_failure_of_kms_does_not_stop_the_comparison(stack: WatchedStack) -> None:
     stack.function_settings["Handler"] = "other.main"
     assert [alert["kind"] for alert in stack.scan(fault="GenerateDataKey")] == ["drift"]
+
+
+def hide_managed_policy(stack: WatchedStack) -> None:
+    stack.overrides["Role"]["ManagedPolicyArns"] = [HIDDEN]
+    stack.save_state()
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_added_element_is_not_alerted_again_while_another_one_is_secret(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, *, has_key: bool
+) -> None:
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key" if has_key else "")
+    before = alert_edit(stack, "Admin")
+    hide_managed_policy(stack)
+    assert "drift" not in [alert["kind"] for alert in stack.scan()]
+    assert_still_open(stack, before)
+    stack.overrides.clear()
+    stack.deploy()
+    if has_key:  # Without a hash, nothing shows that the masked list is unchanged.
+        assert_still_open(stack, before)
+        assert list_open(stack)[0].key == before.key
+
+
+def test_second_element_is_alerted_when_the_list_gets_a_secret(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    alert_edit(stack, "Admin")
+    monkeypatch.setitem(MANAGED, "Iam", "arn:aws:iam::aws:policy/IAMFullAccess")
+    stack.template["Iam"], stack.live["Iam"] = 0, 1
+    hide_managed_policy(stack)
+    assert [alert["kind"] for alert in stack.scan()] == ["drift"]
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ({"Action": "s3:*"}, {"Action": "dynamodb:*"}),
+        ({"Resource": "arn:aws:logs:*:444455556666:*"}, {"Resource": "arn:aws:logs:*:777788889999:*"}),
+    ],
+)
+def test_edit_of_an_edit_stays_open_until_the_earlier_expected_value_returns(
+    stack: WatchedStack, first: dict[str, str], second: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (declared,) = build_policy(1)["Statement"]
+    documents = [build_policy(1) | {"Statement": [declared | edit]} for edit in ({}, {}, first, second)]
+    monkeypatch.setattr("tests.handlers.alerts.memory_aws.build_policy", documents.__getitem__)
+    level = alert_edit(stack, "Own").level
+    stack.hide("Own")
+    stack.scan()
+    stack.live["Own"] = 3
+    assert not list_ends(stack.scan() + stack.scan())
+    assert [finding.level.is_at_least(level) for finding in list_open(stack)] == [True]
+    stack.live["Own"] = 1
+    assert list_ends(stack.scan()) == ["resolved"]
+
+
+def test_code_that_is_replaced_again_stays_open_without_a_snapshot(stack: WatchedStack) -> None:
+    alert_edit(stack, "Function")
+    lose_snapshot(stack)
+    stack.scan()
+    stack.live["Function"] = 6
+    assert (list_ends(stack.scan() + stack.scan()), len(list_open(stack))) == ([], 1)
+    stack.deploy(Function=2)
+    assert list_ends(stack.scan()) == ["overwritten"]
+
+
+def test_history_forgets_an_expected_value_that_becomes_secret(stack: WatchedStack) -> None:
+    stack.deploy(Queue=31337)
+    stack.scan()
+    alert_edit(stack, "Queue")
+    stack.hide("Queue")
+    stack.scan()
+    assert [f.observation and (f.observation.expected, f.observation.parts) for f in list_open(stack)] == [
+        (HIDDEN, ())
+    ]
+
+
+@pytest.mark.parametrize("is_deleted", [True, False])
+def test_removed_policy_resource_keeps_its_severity_only_if_its_role_has_it(
+    monkeypatch: pytest.MonkeyPatch, *, is_deleted: bool
+) -> None:
+    stack = WatchedCloudFormationStack(monkeypatch)
+    grant = {"PolicyName": "Extra", "Roles": ["worker"], "PolicyDocument": build_policy(1)}
+    role = {"Role": ("AWS::IAM::Role", "worker", stack.build_template()["Role"])}
+    stack.api.deploy("Shop", role | {"Grant": ("AWS::IAM::Policy", "Extra", grant)})
+    alert_edit(stack, "Extra")
+    stack.api.deploy("Shop", role)
+    stack.live["Extra"] = 0 if is_deleted else 2
+    (alert,) = stack.scan()
+    assert [entry.get("remainsLive", False) for entry in alert["closed"]] == [not is_deleted]
+
+
+def test_finding_is_not_alerted_again_when_its_reference_cannot_be_resolved(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    read = stack._read
+    parameter = {"Parameter": {"Type": "String", "Value": "30"}}
+    monkeypatch.setattr(stack, "_read", lambda *call: parameter if call[0] == "GetParameter" else read(*call))
+    stack.overrides["Queue"]["VisibilityTimeout"] = "{{resolve:ssm:/timeout}}"
+    stack.deploy()
+    stack.scan()
+    alert_edit(stack, "Queue")
+    alerts = stack.scan(fault="GetParameter") + stack.scan()
+    assert "drift" not in [alert["kind"] for alert in alerts]
+    assert [finding.state for finding in list_open(stack)] == ["persisting"]

@@ -77,9 +77,7 @@ def test_denied_policy_is_unreadable_and_names_action(responses: StubResponses, 
     assert result.action == "iam:GetRolePolicy"
 
 
-@pytest.mark.parametrize(
-    "template", [{}, {"Roles": ["r"]}, {"PolicyDocument": ALLOW}, {"PolicyDocument": ALLOW, "Roles": []}]
-)
+@pytest.mark.parametrize("template", [{}, {"PolicyDocument": ALLOW}, {"PolicyDocument": ALLOW, "Roles": []}])
 def test_policy_without_principal_is_unsupported(
     responses: StubResponses, read: ResourceReader, template: dict[str, Any]
 ) -> None:

@@ -102,6 +102,7 @@ class ScanEvidence:
         self.document = document
         self.inputs = inputs or ScanInputs()
         self._resources = {resource.logical_id: resource for resource in document.resources}
+        self._deleted: dict[tuple[str, str], bool] = {}
         self._causes = {resource.cause for resource in document.uncompared}
 
     def was_compared(self, logical_id: str, path: Path = ()) -> bool:
@@ -187,7 +188,9 @@ class ScanEvidence:
     def _check_departure(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
         """A deployment can retain the resource that it removes or replaces, or fail to delete it."""
         note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
-        return FindingEnd(end.state) if self.inputs.is_deleted(finding) else end._replace(note=note)
+        if (key := (finding.logical_id, finding.physical_id)) not in self._deleted:
+            self._deleted[key] = self.inputs.is_deleted(finding)
+        return FindingEnd(end.state) if self._deleted[key] else end._replace(note=note)
 
     def _find_reported(self, finding: TrackedFinding) -> Iterator[Finding]:
         return self._findings.find(finding.logical_id, finding.type, parse_path(finding.path))

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_property, unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Expectation, Observation
@@ -25,13 +26,14 @@ from driftwarden.scan.open_findings.expectations import ExpectationBuilder
 from driftwarden.scan.open_findings.live_values import (
     LiveValue,
     check_live_value,
+    differs_from_expected,
     hash_live_value,
     read_live_value,
 )
 from driftwarden.scan.open_findings.proofs import UnreportedFinding, scan_without
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.document import OpenFinding
-from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder
+from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.snapshots.open_findings import record_open_finding
 from driftwarden.secrets import MASK
 
@@ -196,6 +198,7 @@ class OpenFindingChecker:
     ) -> Severity | None:
         """Return the severity of a value if it is unsafe whatever was expected, such as a public policy."""
         # Imported lazily because there are many rules and most scans find no drift.
+        from driftwarden.compare.severity.accounts import escalate_foreign_account
         from driftwarden.compare.severity.unsafe import is_unsafe_value
 
         if live.value is ABSENT:
@@ -206,7 +209,16 @@ class OpenFindingChecker:
         is_unsafe = isinstance(value, str | int) and is_unsafe_value(
             finding.type, live.path, default if isinstance(default, str | int) else ABSENT, value
         )
-        return severity if is_unsafe or severity.level is SeverityLevel.CRITICAL else None
+        if is_unsafe or severity.level is SeverityLevel.CRITICAL:
+            return severity
+        # Other ratings, such as "another account gets access", can also fit the template's own value.
+        now, account = self._expectations.build(result, live.path), self._scanner.context.account_id
+        is_edit = self._scanner.state.is_stable and (finding.expectation or now).declared == now.declared
+        if not (is_edit and differs_from_expected(finding.observation or Observation(), live, self._hasher)):
+            return None
+        severity = escalate_foreign_account(change, severity, {account}) if account else severity
+        is_as_severe = severity.level is SeverityLevel.HIGH and severity.rule == finding.rule
+        return severity if is_as_severe or severity.level is SeverityLevel.CRITICAL else None
 
     def _retain(self, case: UnreportedFinding, severity: Severity | None) -> Difference:
         """Return the difference of a finding that stays open. It keeps its severity unless one is given."""
@@ -219,6 +231,9 @@ class OpenFindingChecker:
             rule=finding.rule,
         )
         seen = replace(seen, hash=hash_live_value(self._hasher, path, value) or seen.hash, is_unproven=True)
+        if self._get_encoder(result).is_secret(path, value):
+            # The template may have moved the earlier values into a NoEcho parameter.
+            seen = replace(seen, expected=None if seen.expected is None else MASK, parts=seen.parts and ())
         is_addition, missing = finding.kind is Kind.ADDITION, MASK if value is ABSENT else ABSENT
         return Difference(
             path=path,
@@ -243,10 +258,13 @@ class OpenFindingChecker:
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> Difference:
         path = result.mask_path(item)
-        seen = Observation(provisioned_by=result.record.provisioned_by)
+        references = self._expectations.select_references(result.record)
+        seen = Observation(provisioned_by=result.record.provisioned_by, references=references)
+        is_property = bool(path) and item.kind is not Kind.ADDITION
+        value = read_live_value(result, item.path, item.kind) if is_property else item.live
         if path:
-            value = item.live if item.kind is Kind.ADDITION else read_live_value(result, item.path, item.kind)
-            seen = replace(seen, hash=hash_live_value(self._hasher, item.path, value))
+            old = "" if is_hashed(item.expected) else hash_live_value(self._hasher, item.path, item.expected)
+            seen = replace(seen, hash=hash_live_value(self._hasher, item.path, value), expected_hash=old)
         if path and (_may_be_absorbed(item.kind) or item.seen_as_drift):
             summary = record_open_finding(path, item, self._get_encoder(result))
             seen = replace(seen, parts=summary.digests, expected=summary.expected)
@@ -254,14 +272,34 @@ class OpenFindingChecker:
         previous = unclaimed.pop(format_path(path), None)
         same = unclaimed.get(seen.hash) if seen.hash else None
         moved = None if previous else same or unclaimed.get(format_path(item.path))
+        regrouped = None if previous or moved else self._find_regrouped(result, item, unclaimed)
+        # A difference can be a part of the value, and that part can grow while the value stays the same.
+        is_unchanged = same is previous and (item.unhashed or item).live == value if previous else bool(same)
         evidence = Evidence(
             expectation=self._expectations.build(result, path),
             observation=seen,
             from_snapshot=item.source is Source.SNAPSHOT,
-            previous_key=origin.key if (origin := previous or moved) else "",
-            is_unchanged=not previous and same is not None,
+            previous_key=origin.key if (origin := previous or moved or regrouped) else "",
+            is_unchanged=is_unchanged or bool(regrouped),
         )
         return replace(item, evidence=evidence)
+
+    def _find_regrouped(
+        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
+    ) -> TrackedFinding | None:
+        """Return the finding of the same edit. A list with a secret key is reported as a whole."""
+        if item.parent and (whole := unclaimed.pop(format_path(item.parent.path), None)):
+            return whole if check_live_value(result, whole, self._hasher).is_changed is False else None
+        if not (isinstance(item.live, list) and (baseline := result.resolved_baseline)):
+            return None
+        inside = [f for f in unclaimed.values() if f.is_open and parse_path(f.path)[:-1] == item.path]
+        values = ((finding, check_live_value(result, finding, self._hasher)) for finding in inside)
+        # An element that is its own key, such as a policy's ARN, needs no hash.
+        edits = [(f, v.value) for f, v in values if v.is_changed is False or v.value == v.path[-1]]
+        others = [element for element in item.live if all(element != value for _, value in edits)]
+        differ = ResourceDiffer.from_record(result.record, baseline.values, self._scanner.context)
+        prop = get_property(result.record.resource_type, item.path)
+        return edits[0][0] if edits and differ.is_equivalent(prop, item.expected, others) else None
 
     def _get_encoder(self, result: ResourceScanResult) -> ValueEncoder:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one

@@ -16,6 +16,7 @@ from driftwarden.core.model import Acceptance, Path, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.reports.history.evidence import PathIndex
 from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.secrets.digests import digest_declaration, digest_value
@@ -60,6 +61,12 @@ class ExpectationBuilder:
             return own.logical_id
         matches = self._by_physical_id.get((finding.type, digest), [])
         return matches[0].logical_id if len(matches) == 1 else None
+
+    def select_references(self, record: ResourceState) -> dict[str, Any] | None:
+        """Return the `Observation.references` of a resource."""
+        ids = {other.physical_id for other in self._records.values()}
+        found = {n: v for n, v in record.properties.items() if ids >= {*map(str, list_or_empty(v) or [v])}}
+        return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
     def _digest_deployment(self, record: ResourceState) -> str:
         if record.logical_id not in self._deployments:

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.compare.elements import get_property, index_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
+from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import GapCause, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
@@ -19,7 +20,7 @@ from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.correct_values import sort_lists
-from driftwarden.scan.snapshots.hashing import SecretHasher
+from driftwarden.scan.snapshots.hashing import SecretHasher, is_hashed
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
@@ -69,6 +70,14 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
     prop = get_property(finding.type, path)
     is_shared = value is not ABSENT and prop.pattern in prop.rules.owned_by
     return LiveValue(path, value, True if is_comparable or not (MASK in str(shown) or is_shared) else None)
+
+
+def differs_from_expected(seen: Observation, live: LiveValue, hasher: SecretHasher) -> bool:
+    """Return whether a value is certainly not the one that was expected when its finding was reported."""
+    if seen.expected is not None and not is_hashed(seen.expected):
+        return str(seen.expected).lower() != str(live.value).lower()
+    current = hash_live_value(hasher, live.path, live.value)
+    return current != seen.expected_hash and current[:_KEY_ID_DIGITS] == seen.expected_hash[:_KEY_ID_DIGITS]
 
 
 def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:

@@ -47,7 +47,6 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
         (kind, principal): _fetch_document(context, operation, {name_field: principal, "PolicyName": name})
         for kind, operation, name_field in _PRINCIPALS
         for principal in template.get(kind) or ()
-        if "PolicyDocument" in template
     }
     if not copies:
         raise NotAddressableError(
