@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 from unittest.mock import patch
 
@@ -132,3 +133,16 @@ def test_harmful_edit_of_a_secret_is_rated_high_enough(case: list[str]) -> None:
     findings = rate("cloudformation", kind, before, json.loads(deployed), after)
     levels = [item.severity.level for item in findings]
     assert any(level.is_at_least(SeverityLevel(floor)) for level in levels), levels
+
+
+@pytest.mark.parametrize("mask", ["***", "{{resolve:ssm:/office}}"])
+@pytest.mark.parametrize("source", SOURCES)
+def test_secret_range_of_an_ingress_resource_is_not_reported_on_its_group(source: str, mask: str) -> None:
+    rule = make_record("EC2::SecurityGroupIngress", SSH | {"GroupId": "sg-1", "CidrIp": mask})
+    group = replace(make_record("EC2::SecurityGroup", {}), logical_id="Group", physical_id="sg-1")
+    resource = WatchedResource(source, group, {"SecurityGroupIngress": []}, siblings=[rule])
+    office, world = (SSH | {"CidrIp": block} for block in (RANGE, "0.0.0.0/0"))
+    assert resource.scan({"SecurityGroupIngress": [office]}) == []
+    assert resource.scan({"SecurityGroupIngress": [office, world]}) == [
+        'SecurityGroupIngress."tcp:22:0.0.0.0/0"'
+    ]

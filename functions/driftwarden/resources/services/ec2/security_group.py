@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.core.unknown_values import has_unknown
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.security_group_ids import GROUP_ATTRIBUTES
 from driftwarden.resources.services.ec2.security_group_rules import (
@@ -189,19 +189,19 @@ def is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bo
 
 
 def _fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
-    """Let each unknown expression stand for one live value, but never for "any" address or protocol."""
-    values = {value: live.get(name) for name, value in declared.items() if _is_unknown_text(value)}
-    known = {name: values[value] if _is_unknown_text(value) else value for name, value in declared.items()}
+    """Let each unknown or secret value stand for one live value, but never for "any" address or protocol."""
+    values = {value: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
+    known = {name: values[value] if _is_hidden_text(value) else value for name, value in declared.items()}
     is_open = any(str(value) in ("0.0.0.0/0", "::/0", "-1") for value in values.values())
     return not is_open and is_declared_rule(known, live)
 
 
-def _is_unknown_text(value: Any) -> bool:
-    return isinstance(value, str) and has_unknown(value)
+def _is_hidden_text(value: Any) -> bool:
+    return isinstance(value, str) and is_hidden(value)
 
 
 def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
-    if has_unknown(pick_present(declared, *_KEY_FIELDS)):
+    if is_hidden(pick_present(declared, *_KEY_FIELDS)):
         return MatchOne(partial(_fits_declared_rule, declared))
     return partial(is_declared_rule, declared)
 
