@@ -133,11 +133,22 @@ def test_writes_that_grant_nothing_need_no_events(account: Account, iam: Any) ->
     assert "DescribeStackEvents" not in account.cfn.calls
 
 
-def test_other_changes_of_the_same_property_are_still_reverted(account: Account, iam: Any) -> None:
+def test_policy_beside_a_refused_one_is_removed_only_if_selected_alone(account: Account, iam: Any) -> None:
     iam.attach_role_policy(RoleName="worker", PolicyArn=OTHER)
     deploy(account, ROLE, "worker", CLAIM).adopt(build_role(ADMIN, Description=SECRET)).update(CLAIM)
     assert SECRET not in revert(account, "--remove-undeclared")
+    assert list_attached(iam) == [OTHER]
+    revert(account, "--only", f"It:ManagedPolicyArns.{OTHER}")
     assert list_attached(iam) == []
+
+
+def test_tag_that_a_policy_tests_is_not_written(account: Account, iam: Any) -> None:
+    document = build_policy(Condition={"StringEquals": {"aws:PrincipalTag/team": "shop"}})
+    iam.put_role_policy(RoleName="worker", PolicyName="own", PolicyDocument=json.dumps(document))
+    role = build_role(Tags=TAG, Policies=[{"PolicyName": "own", "PolicyDocument": document}])
+    deploy(account, ROLE, "worker", role).adopt(role)
+    assert ADVICE in revert(account)
+    assert iam.list_role_tags(RoleName="worker")["Tags"] == []
 
 
 def test_snapshot_is_no_evidence(account: Account, iam: Any) -> None:

@@ -49,6 +49,7 @@ from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"
+_LOSES_DATA: Final = Concern("it loses data")
 _MAX_DETAILS: Final = 20
 _MAX_FIELD_LENGTH: Final = 400
 _Item = TypeVar("_Item", bound=PlanItem)
@@ -94,9 +95,10 @@ class ItemBuilder:
     def _may_grant(self, difference: Difference) -> bool:
         if not difference.path or any(item.reopens_access for item in self._safeguards.list_all(difference)):
             return True
-        # A group or an ARN that the rating cannot judge counts if it is written, not if it is removed.
-        unrated = () if difference.expected is ABSENT else (UNKNOWN_EFFECT, UNREAD_GROUP)
-        return any(item.reopens_access or item in unrated for item in self._iter_concerns(difference))
+        # Any value with a concern, such as code or a trust anchor, can give access if it is written.
+        is_written = difference.expected is not ABSENT
+        concerns = (item for item in self._iter_concerns(difference) if item != _LOSES_DATA)
+        return any(is_written or item.reopens_access for item in concerns)
 
     def build_refused(self, differences: Iterable[Difference]) -> tuple[PlannedChange, ...]:
         """Build the items for differences that are not reverted."""
@@ -240,7 +242,7 @@ class ItemBuilder:
             yield Concern("it restores a credential", reopens_access=True)
         is_lost = loses_masked_value(result, difference, difference.expected)
         if is_lost or self._safeguards.list_data_losses(difference):
-            yield Concern("it loses data")
+            yield _LOSES_DATA
         if difference.severity and difference.severity.rule == "C-TAGABAC":
             yield Concern(difference.severity.reason)
         if difference.kind is Kind.ADDITION and not extract_statements(difference.live):

@@ -17,7 +17,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
+from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
@@ -333,6 +333,7 @@ class PlanContent(ExtensibleModel):
     last_ended_at: str = ""
     """Set by the gate: when one of the findings last ended. The same edit made again gets a new plan id."""
     _order: tuple[str, ...] = PrivateAttr(default=())
+    _put_backs: dict[tuple[str, Path], list[tuple[str, Path]]] = PrivateAttr(default_factory=dict)
 
     def get_finding_id(self, logical_id: str, path: str) -> str:
         """Return the id of the finding that an item undoes."""
@@ -353,6 +354,11 @@ class PlanContent(ExtensibleModel):
     def order(self) -> tuple[str, ...]:
         """Logical ids, dependencies first. Empty in a plan loaded from storage."""
         return self._order
+
+    @property
+    def put_backs(self) -> dict[tuple[str, Path], list[tuple[str, Path]]]:
+        """The `dependencies` of the plan's `PutBackTracker`. Empty in a plan loaded from storage."""
+        return self._put_backs
 
     @property
     def stack_id(self) -> StackId:

@@ -129,7 +129,8 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         removals=sort_by_severity(removals),
         risks=sort_risks(risks),
     )
-    put_backs = PutBackTracker(scanner.context, plan.list_items())
+    put_backs = PutBackTracker(scanner.context, plan.list_items(), plan.refused)
+    plan.put_backs.update(put_backs.dependencies)
     records = add_revert_dependencies(scanner.context, updated, put_backs)
     return plan.set_order(sort_by_dependency(updated | removed, records))
 

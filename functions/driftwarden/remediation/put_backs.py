@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.children import find_missing_children
 from driftwarden.compare.context import ComparisonContext
@@ -19,11 +19,12 @@ from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import iter_strings, overlaps
-from driftwarden.remediation.plan_models import PlanItem, RevertStatus
+from driftwarden.remediation.plan_models import PlanItem, RefusedResource, RevertStatus
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.tags import is_tag_property
 
+_Items: TypeAlias = Iterable[tuple[str, PlanItem]]
 _AWS_GRANT: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
 
 
@@ -54,18 +55,21 @@ class _Change:
 
 
 class PutBackTracker:
-    """Tracks the put-backs on which the removals of one revert depend.
+    """Tracks the put-backs on which the removals of one revert depend. A refused one counts as failed.
 
     Attributes:
         dependencies: By removal, its put-backs. Each is a logical id and a printed path.
     """
 
-    def __init__(self, context: ComparisonContext, items: Iterable[tuple[str, PlanItem]]) -> None:
+    def __init__(
+        self, context: ComparisonContext, items: _Items, refused: Iterable[RefusedResource] = ()
+    ) -> None:
         self._context = context
-        self._failed: set[tuple[str, Path]] = set()
+        unwritten = [(entry.logical_id, item) for entry in refused for item in entry.changes]
+        self._failed: set[tuple[str, Path]] = {(name, item.path_segments) for name, item in unwritten}
         changes = [
             _Change(record, item.path_segments, *(item.to_dict().get(key, ABSENT) for key in ("from", "to")))
-            for name, item in items
+            for name, item in (*items, *unwritten)
             if (record := context.siblings.get(name))
         ]
         changes = [change for change in changes if not is_tag_property(change.name)]

@@ -139,7 +139,7 @@ class Reverter:
         scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
         items = ((job.logical_id, item) for job in jobs for item in job.items)
         return RevertWorker(
-            put_backs=self.put_backs or PutBackTracker(scanner.context, items),
+            put_backs=self.put_backs or PutBackTracker(scanner.context, items, plan.refused),
             scanner=scanner,
             settings=self.settings,
             clients=self.clients,

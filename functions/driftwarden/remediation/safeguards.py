@@ -29,7 +29,7 @@ from driftwarden.resources.registry import find_recreation, get_declared_propert
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
 from driftwarden.scan.custom_resources import CustomResources
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK
@@ -179,7 +179,8 @@ class SafeguardFinder:
         if prop and isinstance(prop.warn, RevertWarning) and prop.warn.safeguard:
             after = replace_element(resource_type, live, difference.path, difference.expected)
             if prop.warn.is_triggered_by(after.get(name, ABSENT), live.get(name, ABSENT)):
-                yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text)
+                reopens_access = prop.warn.safeguard != CARRIES_TRAFFIC
+                yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
 
     def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
         if (children := self._result.children) is None:

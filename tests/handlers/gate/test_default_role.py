@@ -285,25 +285,25 @@ def test_ended_finding_is_an_error_for_the_requester(cloud: Cloud) -> None:
 
 
 def test_change_that_the_role_may_not_make_is_refused_and_does_not_fail_the_others(cloud: Cloud) -> None:
-    cloud.cfn.deploy("Shop", {"Worker": cloud.create_function({"A": "b"})})
+    cloud.cfn.deploy("Shop", {"Worker": cloud.create_function({"LOG_LEVEL": "b"})})
     other = cloud.iam.create_role(RoleName="other", AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     cloud.functions.update_function_configuration(FunctionName="worker", Role=other, Timeout=9)
-    cloud.set_variables(A="c")
+    cloud.set_variables(LOG_LEVEL="c")
     ids = cloud.scan()
     assert "iam:PassRole" in cloud.gate.plan(findings=pick(ids, "Role"))["why"]
     assert cloud.revert() == ["UpdateFunctionConfiguration"]
-    assert cloud.get_variables() == {"A": "b"}
+    assert cloud.get_variables() == {"LOG_LEVEL": "b"}
 
 
 @pytest.mark.parametrize("removals", [True, False])
 def test_whole_stack_removes_only_if_asked(cloud: Cloud, removals: bool) -> None:
-    cloud.cfn.deploy("Shop", {"Worker": cloud.create_function({"A": "b"}), "Role": cloud.role})
+    cloud.cfn.deploy("Shop", {"Worker": cloud.create_function({"LOG_LEVEL": "b"}), "Role": cloud.role})
     cloud.scan()
-    cloud.set_variables(A="c", EXTRA="1")
+    cloud.set_variables(LOG_LEVEL="c", TIMEOUT="1")
     document = json.dumps(allow("sqs:SendMessage", Resource="*"))
     cloud.iam.put_role_policy(RoleName="worker", PolicyName="added", PolicyDocument=document)
     assert ("DeleteRolePolicy" in cloud.revert(removals=removals)) is removals
-    assert cloud.get_variables() == ({"A": "b"} if removals else {"A": "b", "EXTRA": "1"})
+    assert cloud.get_variables() == ({"LOG_LEVEL": "b"} if removals else {"LOG_LEVEL": "b", "TIMEOUT": "1"})
     assert ("Not changed" in cloud.text) is not removals
 
 

@@ -124,6 +124,16 @@ def test_replacement_stays_if_the_deleted_policy_is_not_put_back(stack: Stack) -
     assert "PutRolePolicy failed with AccessDenied" in text
 
 
+@pytest.mark.parametrize("stack", ["gate cdkd", "cli cdkd"], indirect=True)
+def test_replacement_stays_if_the_put_back_is_refused(stack: Stack) -> None:
+    gone = f"arn:aws:iam::{ACCOUNT}:policy/gone"
+    stack.add_role("Role", {"fix": FIX}, ManagedPolicyArns=[gone])
+    stack.add_role("Other", {"intruder": FIX})
+    stack.declare("Gone", "IAM::ManagedPolicy", gone, PolicyDocument=APP)
+    stack.revert()
+    assert (stack.list_policies(), stack.list_policies("Other")) == (["fix"], [])
+
+
 def test_failure_in_an_earlier_batch_keeps_the_replacement(
     stack: Stack, monkeypatch: pytest.MonkeyPatch
 ) -> None:

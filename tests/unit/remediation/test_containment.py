@@ -162,11 +162,24 @@ CONTAINMENT: dict[str, Case] = {
     "workgroup disabled": ("Athena::WorkGroup", "State", "ENABLED", "DISABLED"),
     "audit log exported": ("RDS::DBCluster", "EnableCloudwatchLogsExports", ["error"], ["error", "audit"]),
     "tagged for forensics": ("SQS::Queue", "Tags", None, [{"Key": "status", "Value": "quarantined"}]),
+    "kill switch set": ("Lambda::Function", VARIABLES, {"KILL_SWITCH": "false"}, {"KILL_SWITCH": "true"}),
+    "user blocked": ("Lambda::Function", VARIABLES, {"A": "b"}, {"A": "b", "BANNED": "mallory"}),
+    "short credential rotated": ("Lambda::Function", VARIABLES, {"SALT": "pepper"}, {"SALT": "thyme"}),
+    "sign-up closed": ("SSM::Parameter", "Value", "open", "closed"),
+    "sessions shortened": ("EC2::ClientVpnEndpoint", "SessionTimeoutHours", 24, 8),
+    "group capped": ("AutoScaling::AutoScalingGroup", "MaxSize", "50", "2"),
+    "principal distrusted beside an intruder's statement": (
+        "IAM::Role",
+        "AssumeRolePolicyDocument",
+        trust("a", "b"),
+        policy(*trust("a")["Statement"], allow("sts:AssumeRole", Principal={"AWS": "*"})),
+    ),
     "logs kept longer": ("Logs::LogGroup", "RetentionInDays", 7, 365),
 }
 ORDINARY: dict[str, Case] = {
     "timeout": ("Lambda::Function", "Timeout", 3, 60),
     "log level": ("Lambda::Function", VARIABLES, {"LOG_LEVEL": "info"}, {"LOG_LEVEL": "debug"}),
+    "library preloaded": ("Lambda::Function", VARIABLES, {"A": "b"}, {"A": "b", "LD_PRELOAD": "/opt/a.so"}),
     "tracing": ("Lambda::Function", "TracingConfig.Mode", "Active", "PassThrough"),
     "tag": ("SQS::Queue", "Tags", [{"Key": "team", "Value": "a"}], [{"Key": "made", "Value": "by hand"}]),
     "schedule": ("Events::Rule", "ScheduleExpression", "rate(5 minutes)", "rate(1 day)"),
@@ -229,6 +242,31 @@ class TestRequestForStack:
         case = ("EC2::SecurityGroup", "SecurityGroupIngress", [rule(22, "10.0.0.0/8")], [everything])
         (path,) = list_paths(limit_plan(plan_stack(scan_case(case, has_capture=has_capture)), WHOLE_STACK))
         assert "0.0.0.0/0" in path
+
+    def test_wide_rule_of_an_intruder_does_not_excuse_widening_a_range(self, has_capture: bool) -> None:
+        live = [rule(22, "10.1.0.0/16"), rule(22)]
+        case = ("EC2::SecurityGroup", "SecurityGroupIngress", [rule(22, "10.0.0.0/8")], live)
+        (path,) = list_paths(limit_plan(plan_stack(scan_case(case, has_capture=has_capture)), WHOLE_STACK))
+        assert "0.0.0.0/0" in path
+
+    def test_added_containment_is_listed_without_removals(self, has_capture: bool) -> None:
+        details = scan_case(CONTAINMENT["concurrency limited"], has_capture=has_capture)
+        (refusal,) = limit_plan(plan_stack(details), PlanScope()).refused
+        assert refusal.reason.endswith(details.report.findings[0].id)
+
+    def test_unblocking_an_address_reopens_access(self, has_capture: bool) -> None:
+        case = ("WAFv2::IPSet", "Addresses", ["192.0.2.1/32"], ["192.0.2.1/32", "192.0.2.9/32"])
+        ((_, item),) = plan_stack(scan_case(case, has_capture=has_capture)).list_items()
+        assert item.reopens_access
+
+    @pytest.mark.parametrize(("action", "removed"), [("s3:GetObject", []), ("*", ["Policies.fix"])])
+    def test_replacement_of_a_policy_that_is_left_out_stays_unless_it_is_critical(
+        self, action: str, removed: list[str], has_capture: bool
+    ) -> None:
+        declared = {"ManagedPolicyArns": [MANAGED + "AmazonS3FullAccess"]}
+        record = make_record("IAM::Role", declared, declared if has_capture else None)
+        details = scan(record, {"ManagedPolicyArns": [], "Policies": [inline("fix", action)]})
+        assert list_paths(limit_plan(plan_stack(details), WHOLE_STACK)) == removed
 
     def test_quarantine_policy_says_that_a_key_has_leaked(self, has_capture: bool) -> None:
         case = ("IAM::User", "ManagedPolicyArns", None, [MANAGED + "AWSCompromisedKeyQuarantineV3"])

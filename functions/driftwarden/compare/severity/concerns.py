@@ -27,7 +27,7 @@ from driftwarden.compare.severity.inference import (
     to_snake_case,
 )
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
-from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.policies import extract_statements, find_uncovered, is_allow
 from driftwarden.compare.severity.risks import rate_leaf
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
@@ -41,10 +41,12 @@ _ACCESS_RULE: Final = re.compile(
 """Ids of the rules about who or what can reach a resource."""
 _OFF_RULES: Final = ("B-SCHED", "B-ZERO", "E-KMS-OFF", "G-OFF")
 """Ids of the rules that match when a resource is switched off."""
-_LIMIT: Final = compile_words("throttl[a-z]* limit concurren[a-z]* quota weight validity expir[a-z]*")
+_LIMIT: Final = compile_words(
+    "throttl[a-z]* limit concurren[a-z]* quota weight validity expir[a-z]* session max_(?:size|connections)"
+)
 _TUNING: Final = compile_words(
     "seconds delay timeout ttl threshold retry retries window class operator health_check insights tracing "
-    "schedule_expression$ missing_data"
+    "schedule_expression$ missing_data log_level$"
 )
 _SELECTION: Final = compile_words(
     "filters? filtering conditions? patterns? (?<!check_)ports? suspended paused? require[a-z]* versions? "
@@ -91,18 +93,25 @@ def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Ite
     # Removing the narrower of two elements, while the wider one is left out, would leave neither.
     if edit.expected is ABSENT and _is_narrower_replacement(edit, resource_type, live):
         yield Concern("it may be the narrower replacement of a declared value")
+    # An intruder's wide statement can hide that a declared one was narrowed.
+    old, new = ([*filter(is_allow, extract_statements(side))] for side in (write.expected, write.live))
+    within = [item for item in old if not find_uncovered([item], new)]
+    if within != old and any(item not in new for item in within) and find_uncovered(new, within):
+        yield Concern("it widens a statement that was narrowed", reopens_access=True)
 
 
 def _drop_other_additions(edit: Difference) -> Difference:
     """Keep an intruder's wide rule from making a closed one look harmless.
 
-    An element that differs in one field, such as its address range, is the same element after an edit.
+    If only one added element differs in one field, such as its address range, it is the same element after
+    an edit.
     """
     whole = edit.parent
     if not (whole and isinstance(whole.live, list)):
         return edit
     known = [edit.live, *list_or_empty(whole.expected)]
-    kept = [item for item in whole.live if item in known or _differs_in_one_field(item, edit.expected)]
+    edited = [item for item in whole.live if item not in known and _differs_in_one_field(item, edit.expected)]
+    kept = [item for item in whole.live if item in known or edited == [item]]
     return replace(edit, parent=replace(whole, live=kept))
 
 
@@ -139,7 +148,18 @@ def _check_leaf(leaf: LeafChange, resource_type: str) -> Concern | None:
     edit = classify_leaf(LeafChange(leaf.path, leaf.after, leaf.before), resource_type)
     if edit.rule in _OFF_RULES and edit.level is SeverityLevel.HIGH:
         return _SWITCHES_ON
-    return None if edit.rule == "C-TEXT" else _check_rating(leaf, resource_type)
+    is_attack = is_unset(leaf.after) and edit.level.is_at_least(SeverityLevel.HIGH)
+    is_unknown = _is_read_by_application(leaf, resource_type) and not is_attack
+    concern = None if edit.rule == "C-TEXT" else _check_rating(leaf, resource_type)
+    return concern or (UNKNOWN_EFFECT if is_unknown else None)
+
+
+def _is_read_by_application(leaf: LeafChange, resource_type: str) -> bool:
+    """Match a variable or parameter that is not named for tuning. It can be a kill switch or a credential."""
+    is_variable = any(str(step).endswith("Variables") for step in leaf.path[:-1])
+    is_parameter = (resource_type, leaf.path) == ("AWS::SSM::Parameter", ("Value",))
+    is_tuning = _TUNING.search(to_snake_case(map(str, leaf.path))) and not _switches_on(leaf)
+    return (is_variable or is_parameter) and not is_tuning
 
 
 def _check_rating(leaf: LeafChange, resource_type: str) -> Concern | None:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.plan_models import (
     PlanContent,
@@ -85,21 +87,33 @@ def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
 def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
     """Return the plan of a limited scan with only the items that an approval applies, and their warnings.
 
-    An item in the scope that cannot be removed, or that has a concern and was not requested by its id,
-    becomes a refusal.
+    An item in the scope becomes a refusal if it cannot be removed, if it has a concern and was not requested
+    by its id, or if it may replace a value that is not put back.
     """
     names = scope.paths.keys()
     steps = [step for step in plan.resources if not names or step.logical_id in names]
     removals = [entry for entry in plan.removals if entry.logical_id in names or scope.removals]
     refused = [entry for entry in plan.refused if not names or entry.logical_id in names]
 
-    def is_kept(item: PlanItem) -> bool:
+    def is_held(item: PlanItem) -> bool:
         cannot = isinstance(item, PlannedRemoval) and item.cannot
         return bool(cannot or item.safeguard or (item.concern and not names))
 
-    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if is_kept(item))
-    refused += (_refuse(plan, entry, item) for entry in removals for item in entry.items if is_kept(item))
-    steps = [_drop_changes(step, is_kept) for step in steps]
+    unwritten = {(entry.logical_id, item.path_segments) for entry in plan.refused for item in entry.changes}
+    unwritten |= {(name, item.path_segments) for name, item in plan.list_items() if is_held(item)}
+
+    def is_kept(entry: PlannedResource | RemovableResource, item: PlanItem) -> bool:
+        # Only a critical rating tells an intruder's policy from the replacement that a role now needs.
+        is_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
+        is_needed = bool(names) or (is_policy and item.severity is not SeverityLevel.CRITICAL)
+        put_backs = plan.put_backs.get((entry.logical_id, item.path_segments), ())
+        return is_held(item) or (is_needed and not unwritten.isdisjoint(put_backs))
+
+    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if is_kept(step, item))
+    refused += (_refuse(plan, entry, i) for entry in removals for i in entry.items if is_kept(entry, i))
+    if not (names or scope.removals):  # An added denial is listed even if no removal was requested.
+        refused += (_refuse(plan, entry, i) for entry in plan.removals for i in entry.removable if is_held(i))
+    steps = [_drop_changes(step, partial(is_kept, step)) for step in steps]
     limited = plan.model_copy(
         update={
             "scope": scope,
@@ -108,7 +122,7 @@ def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
             "removals": sort_by_severity(
                 entry.model_copy(update={"items": items})
                 for entry in removals
-                if (items := tuple(item for item in entry.items if not is_kept(item)))
+                if (items := tuple(item for item in entry.items if not is_kept(entry, item)))
             ),
         }
     )
@@ -142,14 +156,14 @@ def _get_property(text: str) -> str:
 def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item: PlanItem) -> RefusedResource:
     cannot = item.cannot if isinstance(item, PlannedRemoval) else ""
     finding = plan.get_finding_id(entry.logical_id, item.path)
+    why = item.safeguard or item.concern or "it may replace a declared value that is not put back"
     sides = item.model_dump(include={"path", "from_", "to", "severity"}, by_alias=True, exclude_unset=True)
     return RefusedResource(
         logical_id=entry.logical_id,
         type=entry.type,
         physical_id=entry.physical_id,
         kind=RefusalKind.REFUSED if cannot else RefusalKind.LEFT_ALONE,
-        reason=cannot
-        or f"left out because {item.safeguard or item.concern}; to revert it, request the finding {finding}",
+        reason=cannot or f"left out because {why}; to revert it, request the finding {finding}",
         changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
         left_alone=(),
     )
