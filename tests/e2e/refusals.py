@@ -62,9 +62,10 @@ def build_archive(emulator: Emulator) -> Stack:
     properties = {"QueueName": "journal", "Tags": [{"Key": "team", "Value": "archive"}]}
     stack.add("Journal", "AWS::SQS::Queue", url, properties)
     stack.captured["Journal"] = None
-    client("ssm").put_parameter(Name="/archive/retention", Value="ten years", Type="String")
-    properties = {"Name": "/archive/retention", "Type": "String", "Value": "ten years"}
-    stack.add("Retention", "AWS::SSM::Parameter", "/archive/retention", properties)
+    client("logs").create_log_group(logGroupName="/archive/retention")
+    client("logs").put_retention_policy(logGroupName="/archive/retention", retentionInDays=3653)
+    properties = {"LogGroupName": "/archive/retention", "RetentionInDays": 3653}
+    stack.add("Retention", "AWS::Logs::LogGroup", "/archive/retention", properties)
     stack.captured["Notices"] = missing
     return stack
 
@@ -80,7 +81,7 @@ def edit_archive(emulator: Emulator) -> None:
     )
     journal = client("sqs").get_queue_url(QueueName="journal")["QueueUrl"]
     client("sqs").tag_queue(QueueUrl=journal, Tags={"made": "by hand"})
-    client("ssm").put_parameter(Name="/archive/retention", Value="a day", Type="String", Overwrite=True)
+    client("logs").put_retention_policy(logGroupName="/archive/retention", retentionInDays=1)
 
 
 def _make_reader(emulator: Emulator, *, path: str) -> None:

@@ -85,7 +85,8 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
     unknown = PendingRun(plan_id="0" * 64, number=1, execution="")
     refused["an unknown plan"] = operators.decide(unknown, "approve")
 
-    run = operators.open("Ledger")
+    parameter = operators.list_finding_ids("Ledger", "Currency")
+    run = operators.open("Ledger", findings=parameter)
     operators.decide(run, "reject")
     rejected = _wait_for_outcome(operators, run, "Ledger")
     currency = _get_currency(emulator)
@@ -104,7 +105,7 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
     variables = _get_variables(emulator)
 
     foreign = operators.request("Elsewhere")
-    waiting = operators.open("Ledger")
+    waiting = operators.open("Ledger", findings=parameter)
     calls = _attack(operators, waiting)
     own_run = operators.start_unrequested_run(waiting)
     attacked = _get_currency(emulator)
@@ -118,7 +119,7 @@ def _run_scenario(emulator: Emulator, samples: SampleStacks, operators: GateDriv
     expired = _wait_for_outcome(operators, waiting, "Ledger")
     refused["a decision after the time"] = operators.decide(waiting, "approve")
 
-    stopped = operators.open("Ledger")
+    stopped = operators.open("Ledger", findings=parameter)
     operators.stop(stopped)
     refused["a decision on a run that was stopped"] = operators.decide(stopped, "approve")
     calls["execution after a stop"] = operators.invoke("Executor", _build_execute_event(stopped))

@@ -312,6 +312,7 @@ def test_secrets_in_free_text_are_masked(
 ) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     gate.record(Tags=[{"Key": "login", "Value": "{{resolve:secretsmanager:db:SecretString:password}}"}])
+    gate.drift("Orders")
     typed = "Vb27kQe90sLm4431"
     reason, build_input = f"it is {SECRET}, or password={typed}", gate.run
     if not is_masked_in_run:

@@ -73,6 +73,7 @@ CONTAINMENT: dict[str, Case] = {
         trust("a", Condition={"Bool": {"aws:MultiFactorAuthPresent": "true"}}),
     ),
     "inline policy replaced": ("IAM::Role", "Policies", [inline("app", "s3:*")], [inline("safe", "s3:Get*")]),
+    "inline policy renamed": ("IAM::Role", "Policies", [inline("app", "s3:*")], [inline("new", "s3:*")]),
     "boundary replaced": (
         "IAM::Role",
         "PermissionsBoundary",

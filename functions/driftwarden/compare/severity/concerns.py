@@ -118,10 +118,8 @@ def _drop_other_additions(edit: Difference) -> Difference:
 def _differs_in_one_field(first: object, second: object) -> bool:
     if not (isinstance(first, Mapping) and isinstance(second, Mapping)):
         return False
-    return (
-        len({name for name in {*first, *second} if first.get(name) != second.get(name)} - {"Description"})
-        <= 1
-    )
+    changed = {name for name in {*first, *second} if first.get(name) != second.get(name)} - {"Description"}
+    return len(changed) <= 1 and "PolicyName" not in changed
 
 
 def _is_narrower_replacement(edit: Difference, resource_type: str, live: Properties) -> bool:
