@@ -41,7 +41,7 @@ def test_update_is_quiet_and_an_edit_is_reverted_after_approval(gate: GateDriver
     alert = gate.deployment.wait_for_alerts({ORDERS})[ORDERS]
     assert [finding["path"] for finding in alert.body["findings"]] == ["Environment.Variables.LOG_LEVEL"]
 
-    run = gate.open(ORDERS, source="cloudformation")
+    run = gate.open(ORDERS, findings=[alert.body["findings"][0]["id"]])
     assert get_variables(gate.emulator) != deployed
     gate.decide(run, "approve")
     assert gate.wait_for_execution(run.execution)["status"] == "SUCCEEDED"
