@@ -68,7 +68,11 @@ def prefer_masked_reason(data: Any) -> Any:
     return {**data, "reason": review["reason"]} if isinstance(review, dict) and "reason" in review else data
 
 
-_REDACT = AfterValidator(redactor.redact_text)
+def _redact_text(text: str) -> str:
+    return redactor.redact_text(text)
+
+
+_REDACT = AfterValidator(_redact_text)
 FreeText = Annotated[str, _REDACT]
 """Text that a person typed, with recognizable credentials masked."""
 Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_validate_reason), _REDACT]

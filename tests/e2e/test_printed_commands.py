@@ -145,7 +145,7 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     gate.deployment.scan("Ledger")
     alert = receive_alert(gate, "Ledger", "drift")
 
-    timeout, tag = re.findall(r"\(([0-9a-f-]{21})\)", alert)
+    timeout, tag = re.findall(r"\(([0-9a-f-]{37})\)", alert)
     explanation = run(gate, alert, "explain")
     (label,) = re.findall(rf"{timeout}.*state machine with", explanation)
     pending, email = request(gate, explanation, label)

@@ -111,11 +111,9 @@ PLAN_SITES = (
     "remediation/planner.py:_ResourcePlanner._redact",
 )
 PRINT_SITE = "cli/console.py:ConsoleOutput._print"
-OUTCOME_SITES = (
-    "request_approval/events.py:OutcomeEvent.build_outcome",
-    "request_approval/events.py:format_execution_error",
-)
-APPROVAL_SITE = "request_approval/events.py:build_approval_request"
+INPUT_SITE = "runtime/gate.py:_redact_text"
+REASON_SITES = (INPUT_SITE, "plan_revert/handler.py:_plan")
+OUTCOME_SITES = (*REASON_SITES, "request_approval/events.py:format_execution_error")
 CHANNELS = {
     "cli-text": OutputChannel(invoke_drift("--verbose"), (FINDING_SITE, PRINT_SITE)),
     "cli-json": OutputChannel(
@@ -186,17 +184,11 @@ CHANNELS = {
     ),
     "approval-email": OutputChannel(
         invoke_gate("requestApproval: email", until="notifyWaiting"),
-        (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE),
+        (SCAN_SITE, *PLAN_SITES, *REASON_SITES),
         (),
     ),
-    "stored-approval": OutputChannel(
-        invoke_gate("s3 approvals/", until="notifyWaiting"), (APPROVAL_SITE,), ()
-    ),
-    "stored-decision": OutputChannel(
-        invoke_gate("s3 decisions/", until="notifyWaiting"),
-        ("record_decision/inputs.py:DecisionInput.to_request",),
-        (),
-    ),
+    "stored-approval": OutputChannel(invoke_gate("s3 approvals/", until="notifyWaiting"), REASON_SITES, ()),
+    "stored-decision": OutputChannel(invoke_gate("s3 decisions/", until="notifyWaiting"), (INPUT_SITE,), ()),
     "stored-results": OutputChannel(
         invoke_gate("s3 results/", until="execute"),
         (
@@ -215,7 +207,7 @@ CHANNELS = {
     ),
     "stopped-email": OutputChannel(invoke_gate("notifyStopped: email"), OUTCOME_SITES, ()),
     "reminder-email": OutputChannel(
-        invoke_gate("remind: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+        invoke_gate("remind: email", until="notifyWaiting"), (SCAN_SITE, *PLAN_SITES, *REASON_SITES), ()
     ),
     "waiting-email": OutputChannel(
         invoke_gate("notifyWaiting: email", until="notifyWaiting"),

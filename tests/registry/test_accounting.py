@@ -1,4 +1,4 @@
-"""Check for all types that a declared property is compared, is an input to the deployment, or is a gap."""
+"""Check for all types that a declared property is compared, cannot be edited, or is a gap."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.compare.coverage import find_gaps
+from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import is_within
@@ -71,12 +71,11 @@ def iter_faults(type_name: str, reader: str) -> Iterator[str]:
         differing, other_gaps = omit(type_name, reader, path, [n for n in names if n not in unreadable])
         for name in names:
             accounted = gaps if name in unreadable else [*differing, *other_gaps]
-            is_input = is_within(fields[name].pattern, root.rules.deploy_inputs)
-            if not (is_input or is_within((*path, name), accounted)):
+            if is_editable(type_name, fields[name].pattern) and not is_within((*path, name), accounted):
                 yield f"{type_name} {reader}: {(*path, name)} is skipped silently"
 
 
-def test_every_declared_property_is_compared_or_an_input_or_a_gap() -> None:
+def test_every_declared_property_is_compared_or_uneditable_or_a_gap() -> None:
     readers = [(spec.name, "sdk") for spec in list_types() if spec.has_reader]
     readers += ((name, "cc-api") for name in sorted(list_known_types()))
     assert [fault for reader in readers for fault in iter_faults(*reader)] == []
