@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from tests.handlers.alerts.memory_aws import MANAGED, build_policy
 from tests.handlers.alerts.watched_stack import (
@@ -302,6 +303,14 @@ def test_edit_of_a_recreated_resource_alerts_without_a_key(monkeypatch: pytest.M
     stack.scan()
     stack.deleted_queues.clear()
     assert alert_edit(stack, "Queue").state == "new"
+
+
+def test_history_with_a_damaged_digest_is_invalid(stack: WatchedStack) -> None:
+    expectation = alert_edit(stack, "Queue").expectation
+    assert expectation
+    body = stack.objects[stack.get_key(HISTORY)].replace(expectation.resource.encode(), b"damaged")
+    with pytest.raises(InvalidObjectError):
+        FindingHistory.parse(body)
 
 
 def test_value_that_only_a_running_deployment_showed_sends_no_alert(stack: WatchedStack) -> None:

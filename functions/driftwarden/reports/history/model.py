@@ -1,6 +1,7 @@
 """The stored finding history of a stack."""
 
-from dataclasses import dataclass, field, replace
+import re
+from dataclasses import dataclass, field, fields, replace
 from datetime import timedelta
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
@@ -62,6 +63,15 @@ END_REASONS: Final = {
 
 _EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
+
+
+def _validate_digests(expectation: Expectation) -> Expectation:
+    texts = (
+        value for item in fields(expectation) if isinstance(value := getattr(expectation, item.name), str)
+    )
+    if not all(re.fullmatch("[0-9a-f]*", text) for text in texts):
+        raise ValueError("a digest is not hexadecimal")
+    return expectation
 
 
 class FindingEnd(NamedTuple):
@@ -159,7 +169,7 @@ class TrackedFinding:
     is_drift: bool = True
     revertible: bool = True
     awaits_deployment: bool = False
-    expectation: Annotated[Expectation, Record()] | None = None
+    expectation: Annotated[Expectation, Record(), AfterValidator(_validate_digests)] | None = None
     observation: Annotated[Observation, Record()] | None = None
     end_note: str = ""
     remains_live: bool = False
