@@ -17,12 +17,11 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, log_internal_error
 from driftwarden.core.model import ABSENT, LiveResource, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource import ResourceScanner
-from driftwarden.secrets import MASK
-from driftwarden.secrets.placeholders import REFERENCE_PREFIX
 
 log = logging.getLogger(__name__)
 
@@ -86,7 +85,8 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, l
     for index, version in enumerate(scanner.state.iter_versions(record.logical_id)):
         if version is ABSENT:
             return True
-        if not isinstance(version, Mapping) or _is_masked(version.get(str(path[0]))):
+        # An event can hide a part of a value, which may then equal any other.
+        if not isinstance(version, Mapping) or has_masked(version.get(str(path[0]))):
             continue
         # An update of a list, such as a policy's `Roles`, can send only the elements that changed.
         elements = list_or_empty(get_element(record.resource_type, version, path))
@@ -110,8 +110,3 @@ def _is_changed(
     name = str(path[0])
     differ = ResourceDiffer.from_record(replace(record, observed=before), before, scanner.context)
     return bool(differ.diff_property(name, before[name], after[name]))
-
-
-def _is_masked(value: Any) -> bool:
-    """Return whether an event hides a part of a value, which may then equal any other."""
-    return any(MASK in text or REFERENCE_PREFIX in text for text in iter_strings(value))

@@ -17,8 +17,9 @@ from driftwarden.compare.elements import (
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
-from driftwarden.core.property_paths import iter_nodes, iter_strings, map_leaves
+from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
+from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.redact import Redactor
@@ -112,7 +113,7 @@ def mask_value(
 def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
     """Return whether redaction hides a word of the live value that the expected value does not have."""
     path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
-    if difference.unhashed and UNKNOWN in iter_nodes(difference.unhashed.expected):
+    if difference.unhashed and contains_unknown(difference.unhashed.expected):
         # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
         baseline = replace(baseline, redactor=Redactor())
     difference = difference.unhashed or difference

@@ -64,7 +64,7 @@ class ExpectationBuilder:
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
         """Return the `Observation.references` of a resource."""
-        ids = {other.physical_id for other in self._records.values()}
+        ids = self._physical_ids
         found = {n: v for n, v in record.properties.items() if ids >= {*map(str, list_or_empty(v) or [v])}}
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
@@ -95,6 +95,10 @@ class ExpectationBuilder:
         if (name := result.record.logical_id) not in self._acceptances:
             self._acceptances[name] = PathIndex((name, a.path, a) for a in result.record.acceptances)
         return self._acceptances[name]
+
+    @cached_property
+    def _physical_ids(self) -> set[str]:
+        return {record.physical_id for record in self._records.values()}
 
     @cached_property
     def _by_physical_id(self) -> Mapping[tuple[str, str], list[ResourceState]]:
