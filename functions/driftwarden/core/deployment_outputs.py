@@ -1,4 +1,4 @@
-"""The CloudFormation outputs by which Driftwarden recognizes its own stacks."""
+"""The CloudFormation outputs that identify Driftwarden's own stacks, and the template's parameters."""
 
 from __future__ import annotations
 
@@ -11,6 +11,18 @@ CONTROL_OUTPUT: Final = "ControlBucket"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
 ALARMS_OUTPUT: Final = "AlarmsTopicArn"
 CHAT_OUTPUT: Final = "ChatTopicArn"
+
+TEMPLATE_PARAMETERS: Final = {
+    "alert_subscriptions": "Email",
+    "regions": "Regions",
+    "revert": "AllowReverts",
+    "heartbeat_url": "HeartbeatUrl",
+    "asset_buckets": "CodeBuckets",
+    "secrets": "Secrets",
+    "secret_kms_key_arns": "SecretKeys",
+    "extra_read_actions": "ExtraReadActions",
+}
+"""The parameters of the single template, by setting. Lists are separated by commas, without spaces."""
 
 
 def is_standalone_stack(description: str, outputs: Collection[str]) -> bool:
