@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -12,13 +12,14 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands import inspect
 from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket, require_reports_bucket
 from driftwarden.cli.commands.session import CommandSession, load_ignore_rules, scan_for_findings
+from driftwarden.cli.commands.stored_finding import StoredFinding, find_stored_stack, load_stored_finding
 from driftwarden.cli.explain_text import ResourceDetails, format_explanation
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.source_selection import switch_source
 from driftwarden.cli.stack_search import StackSearch, identifies_stack
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, SOURCE_ADVICE
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, UsageError
-from driftwarden.core.finding_ids import find_stack, is_finding_id
+from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
@@ -27,11 +28,9 @@ from driftwarden.core.model import StackId, StackRef
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingHistory
-from driftwarden.reports.history.store import load_history
+from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.next_steps import StackCommands, list_state_options
-from driftwarden.reports.storage.keys import HISTORIES, build_report_key
-from driftwarden.reports.storage.latest import load_latest_report, load_report_at
+from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.decisions import explain_result
@@ -39,15 +38,6 @@ from driftwarden.scan.stack import ScanSettings, scan_single_resource
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
-
-
-@dataclass(frozen=True, slots=True)
-class _ScannerData:
-    """What a deployment stored about a stack. `logical_id` is that of the requested finding, if known."""
-
-    history: FindingHistory | None = None
-    report: ScanReport | None = None
-    logical_id: str = ""
 
 
 def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
@@ -114,7 +104,7 @@ def _find_deployment(
 
 def _find_stored_stack(session: CommandSession, bucket: ReportBucket | None, name: str) -> StackId | None:
     try:
-        return find_stack([name], bucket.list_stacks(HISTORIES)) if bucket else None
+        return find_stored_stack(bucket, name) if bucket else None
     except PublishError as error:
         session.out.warn(f"only this account is searched. {error}")
         return None
@@ -122,29 +112,18 @@ def _find_stored_stack(session: CommandSession, bucket: ReportBucket | None, nam
 
 def _load_scanner_data(
     session: CommandSession, bucket: ReportBucket | None, stack: StackId, name: str
-) -> _ScannerData:
+) -> StoredFinding:
     if bucket is None:
-        return _ScannerData()
+        return StoredFinding(stack)
     try:
-        stored = load_history(bucket, stack)
-        if stored.error:
-            session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
-        history = stored.history
-        tracked = next(
-            (f for f in (*history.findings, *history.suppressed) if history.get_id(f) == name), None
-        )
-        # A partial scan does not replace the latest report, and that report omits an ended finding.
-        report = load_latest_report(bucket, stack)
-        if tracked and not (report and report.finished_at == tracked.last_seen):
-            report = load_report_at(bucket, stack, tracked.last_seen) or report
+        return load_stored_finding(session, bucket, stack, name)
     except PublishError as error:
         session.out.warn(f"the history and the approval gate are not shown. {error}")
-        return _ScannerData()
-    return _ScannerData(history, report, tracked.logical_id if tracked else "")
+        return StoredFinding(stack)
 
 
 def _open_stack(
-    session: CommandSession, stack: StackId, stored: _ScannerData, options: Mapping[str, Any]
+    session: CommandSession, stack: StackId, stored: StoredFinding, options: Mapping[str, Any]
 ) -> CommandSession:
     """Return the session of a stack's source. For an id, cdkd's state is where the scanner read it."""
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
@@ -152,15 +131,13 @@ def _open_stack(
     if stack.account != session.clients.account_id:
         advice = SOURCE_ADVICE[stack.source].other_account.format(account=stack.account)
         raise ConfigurationError(f"To read the stack, or to use `drift` on it, {advice}.")
-    report = stored.report
-    if report and report.state and report.state.bucket and is_finding_id(options["target"]):
-        prefix = report.state.key.rpartition(f"/{stack.name}/")[0]
-        options = {**options, "state_bucket": report.state.bucket, "state_prefix": prefix}
+    if is_finding_id(options["target"]):
+        options = {**options, **stored.state_options}
     return switch_source(session, stack.source, options)
 
 
 def _scan(
-    session: CommandSession, ref: StackRef, name: str, settings: ScanSettings, stored: _ScannerData
+    session: CommandSession, ref: StackRef, name: str, settings: ScanSettings, stored: StoredFinding
 ) -> ResourceDetails:
     state = session.store.load(ref)
     record = inspect.get_readable_resource(state, name)
