@@ -350,6 +350,7 @@ class FleetInfrastructure(Construct):
         target = FleetScanTarget(
             name=fleet.name,
             arn=machine.state_machine_arn,
+            scanner_arn=self._scanner.function.function_arn,
             interval_minutes=compute_scan_interval(fleet),
             uses_event_history=fleet.attribution or (fleet.revert and self._shared.defaults.four_eyes),
         )

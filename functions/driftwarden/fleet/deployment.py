@@ -58,7 +58,9 @@ class StackScanTarget(ScanTarget):
 
 
 class FleetScanTarget(ScanTarget):
-    """The state machine of a fleet."""
+    """The state machine of a fleet, and the function that scans its stacks. Release 0.3.0 omits that."""
+
+    scanner_arn: str = ""
 
     def load_inventory(self, bucket: ReportBucket) -> StackInventory | None:
         """Return the stacks that the last run discovered, or None if there is no readable inventory.

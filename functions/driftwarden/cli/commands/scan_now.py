@@ -22,6 +22,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
+from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
@@ -88,12 +89,7 @@ def _run_target(deployment: Deployment, target: StackScanTarget | FleetScanTarge
 
 
 def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> list[ScanResult]:
-    response = deployment.clients.long_running_lambda_client().invoke(
-        FunctionName=target.arn, Payload=json.dumps(target.event).encode()
-    )
-    body = json.loads(response["Payload"].read())
-    if response.get("FunctionError"):
-        raise DriftwardenError(f"The scan failed: {body.get('errorMessage', 'see the log of the scanner')}")
+    body = invoke_scanner(deployment, find_stack_scanner(deployment, target.stack_id))
     return [_load_result(deployment, entry) for entry in (body, *body.get("nested", ()))]
 
 
