@@ -8,8 +8,9 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.findings import Finding, Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.display import sort_findings
+from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt_pair, shorten_middle
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.evidence import digest_live_value
 from driftwarden.reports.history.model import (
@@ -19,6 +20,7 @@ from driftwarden.reports.history.model import (
     TrackedFinding,
 )
 from driftwarden.reports.history.variants import digest_variant, list_other_accounts
+from driftwarden.reports.sentence import narrow_change, summarize_finding
 from driftwarden.version import __version__
 
 
@@ -61,12 +63,21 @@ def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
         ),
         rule=finding.severity.rule,
         reason=finding.severity.reason,
+        summary=summarize_finding(finding),
+        excerpts=_build_excerpts(finding),
         variant=digest_variant(finding, document),
         other_accounts=list_other_accounts(finding, document.account),
         awaits_deployment=finding.awaits_deployment,
         from_snapshot=proof.from_snapshot if proof else finding.source is Source.SNAPSHOT,
         suppression=finding.suppression,
     )
+
+
+def _build_excerpts(finding: Finding) -> dict[str, str]:
+    path, *values = narrow_change(finding)
+    sides = zip(SIDES, values, format_excerpt_pair(*values), strict=True)
+    excerpts = {name: text for name, value, text in sides if value is not ABSENT}
+    return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)} if path else {}
 
 
 def _create_finding(

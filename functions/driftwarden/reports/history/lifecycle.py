@@ -201,6 +201,8 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
         replace(
             finding,
             state=FindingState.REVERTED,
+            summary="",
+            excerpts={},
             # The gate reports the revert, so the same edit must alert again if it returns.
             unconfirmed_by=f"revert at {now}",
             since=now,
@@ -278,7 +280,8 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
         update["state"] = FindingState.UNKNOWN if previous.is_open else previous.state
     elif (state := end.state) is not previous.state:
         update |= {"state": state, "since": now, "transitions": (*previous.transitions, now)}
-        update |= {"end_note": end.note, "remains_live": end.remains_live}
+        # The deployment that ends a finding can turn its values into secrets.
+        update |= {"end_note": end.note, "remains_live": end.remains_live, "summary": "", "excerpts": {}}
         update["suppression"] = evidence.get_suppression(previous, state)
         if state is FindingState.IGNORED and not update["suppression"]:
             # The operator changed the `undeclared` setting. The finding is new again once that is undone.

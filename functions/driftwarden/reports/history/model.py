@@ -19,6 +19,7 @@ from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import Notice, ScannerInfo
 from driftwarden.reports.records import Record, StoredActor, StoredSuppression
+from driftwarden.reports.sentence import summarize_path
 
 EVENT_HISTORY_LAG: Final = timedelta(minutes=15)
 """How long CloudTrail event history is given to show a write. It usually takes five minutes (User Guide)."""
@@ -111,7 +112,10 @@ class TrackedFinding:
     Attributes:
         masked_id: See `Finding.masked_id`.
         reason: Why it has its severity. The text contains no value.
-        digest: Hash of the redacted live value, which is not stored.
+        summary: See `summarize_finding`. Empty once it closed, and if 0.3.0 stored it. Use `description`.
+        excerpts: Likewise, the `path` of the part that differs, and its `expected` and `live` value as
+            shortened, redacted JSON. An absent value is omitted.
+        digest: Hash of the redacted live value.
         variant: Hash of the path and that value without the resource's own names, to compare stacks.
         other_accounts: The first ids of other AWS accounts that only the redacted live value names.
         physical_id: The redacted id of its resource.
@@ -148,6 +152,8 @@ class TrackedFinding:
     level: SeverityLevel
     rule: str = ""
     reason: str = ""
+    summary: str = ""
+    excerpts: dict[str, str] = field(default_factory=dict)
     digest: _Digest
     variant: _Digest = ""
     other_accounts: tuple[str, ...] = ()
@@ -185,6 +191,13 @@ class TrackedFinding:
     def get_id(self, stack: StackId) -> str:
         """Return the id that names the finding in commands."""
         return self.masked_id or compute_finding_id(stack, self.logical_id, self.path)
+
+    @property
+    def description(self) -> str:
+        """One sentence about what was found. Without a `summary`, it has the path and the reason."""
+        if not self.type:
+            return "the scan failed" if self.logical_id == SCAN_FAILURE_ID else "not everything was compared"
+        return self.summary or summarize_path(self.type, parse_path(self.path), self.rule, self.reason)
 
     @property
     def is_open(self) -> bool:

@@ -1,0 +1,132 @@
+"""The sentence that says what a finding is."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity.classify import classify_change
+from driftwarden.compare.severity.rules import RULES
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.redacted import RedactedPath
+from driftwarden.reports.sentence import remove_details, summarize_finding, summarize_path
+
+
+def make_finding(name: str, path: Any, expected: Any = ABSENT, live: Any = ABSENT, **more: Any) -> Finding:
+    steps = parse_path(path) if isinstance(path, str) else path
+    severity = classify_change(Difference(path=steps, expected=expected, live=live), f"AWS::{name}")
+    fields = {"path": RedactedPath(steps), "expected": expected, "live": live, "severity": severity}
+    return Finding(logical_id="Thing", resource_type=f"AWS::{name}", **(fields | more))
+
+
+@pytest.mark.parametrize(
+    ("name", "path", "expected", "live", "sentence"),
+    [
+        ("DynamoDB::Table", "", ABSENT, ABSENT, "the table was deleted"),
+        ("RDS::DBInstance", "", ABSENT, ABSENT, "the DB instance was deleted"),
+        ("SQS::Queue", "VisibilityTimeout", 30, 60, "VisibilityTimeout changed from 30 to 60"),
+        ("SQS::Queue", "DelaySeconds", ABSENT, 5, "DelaySeconds was set to 5"),
+        ("SQS::Queue", "Tags.team", ABSENT, "shop", "tag team was added"),
+        ("SQS::Queue", "Tags.team", "shop", ABSENT, "tag team was removed"),
+        ("SQS::Queue", "Tags.team", "shop", "data lake", 'tag team changed from shop to "data lake"'),
+        ("SSM::Parameter", "Value", "a" * 41, "b", "Value changed"),
+        ("SSM::Parameter", "Value", "*** (#1f3a)", "*** (#77aa)", "Value changed"),
+        ("Glue::Table", "Columns", [{"Name": "a"}], [{"Name": "a"}, {"Name": "b"}], "Columns.b was added"),
+        ("Glue::Table", "Columns", [{"N": 1}, {"N": 2}], [{"N": 2}], "an entry of Columns was removed"),
+        ("Glue::Table", "Columns", [{"N": 1}, {"N": 2}], [{"N": 3}, {"N": 4}], "Columns changed"),
+        (
+            "RDS::DBInstance",
+            "PubliclyAccessible",
+            False,
+            True,
+            "the database has a public address (PubliclyAccessible changed from false to true)",
+        ),
+        (
+            "S3::Bucket",
+            "VersioningConfiguration",
+            {"Status": "Enabled"},
+            {"Status": "Suspended"},
+            "versioning is disabled (VersioningConfiguration.Status changed from Enabled to Suspended)",
+        ),
+        (
+            "RDS::DBInstance",
+            "PubliclyAccessible",
+            True,
+            False,
+            "PubliclyAccessible changed from true to false",
+        ),
+    ],
+)
+def test_sentence_names_the_change(name: str, path: str, expected: Any, live: Any, sentence: str) -> None:
+    assert summarize_finding(make_finding(name, path, expected, live)) == sentence
+
+
+@pytest.mark.parametrize(
+    ("protocol", "first", "last", "source", "sentence"),
+    [
+        ("tcp", 22, 22, "0.0.0.0/0", "port 22 is open to the internet"),
+        ("udp", 53, 54, "0.0.0.0/0", "UDP ports 53-54 are open to the internet"),
+        ("-1", -1, -1, "0.0.0.0/0", "all ports are open to the internet"),
+        ("icmp", -1, -1, "0.0.0.0/0", "ICMP is open to the internet"),
+        ("tcp", 5432, 5432, "10.0.0.0/8", "port 5432 is open to 10.0.0.0/8"),
+        ("tcp", 5432, 5432, "***", "more inbound traffic is allowed (SecurityGroupIngress.key was added)"),
+    ],
+)
+def test_inbound_rule_names_its_ports(
+    protocol: str, first: int, last: int, source: str, sentence: str
+) -> None:
+    rule = {"IpProtocol": protocol, "FromPort": first, "ToPort": last, "CidrIp": source}
+    added = make_finding("EC2::SecurityGroup", "SecurityGroupIngress.key", live=rule)
+    assert summarize_finding(added) == sentence
+    removed = make_finding("EC2::SecurityGroup", "SecurityGroupIngress.key", expected=rule)
+    assert summarize_finding(removed) == "SecurityGroupIngress.key was removed"
+
+
+def test_new_description_of_a_public_rule_opens_no_port() -> None:
+    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+    finding = make_finding(
+        "EC2::SecurityGroup", "SecurityGroupIngress.key", rule, rule | {"Description": "x"}
+    )
+    assert summarize_finding(finding) == "SecurityGroupIngress.key.Description was set to x"
+
+
+def test_template_mismatch_is_not_called_a_change() -> None:
+    finding = make_finding("SQS::Queue", "DelaySeconds", 30, 60, kind=Kind.TEMPLATE_MISMATCH)
+    assert summarize_finding(finding) == "DelaySeconds is 60, but the template has 30"
+
+
+def test_addition_says_what_it_does_without_its_name_or_notes() -> None:
+    reason = "An added filter forwards log events; ownership could not be checked"
+    severity = Severity(level=SeverityLevel.HIGH, rule="ADD-CHILD", reason=reason)
+    finding = make_finding(
+        "Logs::LogGroup", "Filters.a", live={"A": 1}, kind=Kind.ADDITION, severity=severity
+    )
+    assert summarize_finding(finding) == "an added filter forwards log events"
+
+
+def test_overridden_severity_keeps_the_sentence() -> None:
+    finding = make_finding("RDS::DBInstance", "PubliclyAccessible", False, True)
+    lowered = replace(finding.severity, level=SeverityLevel.LOW, built_in_level=finding.severity.level)
+    assert summarize_finding(replace(finding, severity=lowered)) == summarize_finding(finding)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["a\nb", "\x1b[2J", "a\u202eb", "a\u3164", "<b>", "=cmd|x", "a;=1", "https://a.example", "@here", "***"],
+)
+def test_hostile_names_and_values_are_left_out(text: str) -> None:
+    assert summarize_finding(make_finding("SQS::Queue", ("Tags", text), live="x")) == "a tag was added"
+    assert summarize_finding(make_finding("SQS::Queue", "Tags.team", "x", text)) == "tag team changed"
+    assert summarize_finding(make_finding("Glue::Job", ("Map", text), 1)) == "an entry of Map was removed"
+
+
+def test_every_rule_gives_a_short_sentence() -> None:
+    for rule in RULES:
+        sentence = remove_details(summarize_path("AWS::A::B", ("Name",), rule.id, rule.reason))
+        assert re.fullmatch(r"[\w ,'/-]{10,70}", sentence), rule.id
