@@ -22,7 +22,7 @@ from driftwarden.core.errors import ConfigurationError, DriftwardenError
 from driftwarden.fleet.deployment import (
     MEMBER_STACK,
     Deployment,
-    find_deployment,
+    describe_deployment,
     stop_running_executions,
     translate_aws_errors,
 )
@@ -95,7 +95,7 @@ def deploy(
     _run_cdk(["deploy", "--all", *options, *common, *cdk_arguments], clients.region)
     if is_preview:
         return
-    deployment = find_deployment(clients, config.defaults.deployment)
+    deployment = describe_deployment(clients, config.defaults.deployment)
     delete_unused_stacks(deployment, config)
     if config.organization_id:
         click.echo(
@@ -168,7 +168,7 @@ def _run_cdk(arguments: Sequence[str], region: str, *, capture: bool = False) ->
 def prepare_update(clients: Clients, config: DeploymentConfig) -> None:
     """Remove what would make `cdk deploy` fail or hang."""
     try:
-        deployment = find_deployment(clients, config.defaults.deployment)
+        deployment = describe_deployment(clients, config.defaults.deployment)
     except ConfigurationError:
         return  # This is the first deployment, or the CDK reports the same error.
     if not deployment.main.is_standalone:
@@ -213,7 +213,7 @@ def _keep_member_roles(deployment: Deployment, stack: str) -> bool:
 def destroy(config: Path, name: str | None, profile: str | None, region: str | None, yes: bool) -> None:
     """Delete all stacks of a deployment. Reports and their KMS key are retained."""
     clients = Clients(profile=profile, region=region)
-    deployment = find_deployment(clients, name or load_config(config).defaults.deployment)
+    deployment = describe_deployment(clients, name or load_config(config).defaults.deployment)
     if not deployment.main.is_standalone:
         raise ConfigurationError(
             f"{deployment.main.name} was not created by `make deploy`. Nothing was deleted."

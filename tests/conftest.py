@@ -12,9 +12,11 @@ import os
 import re
 import sys
 import time
+import uuid
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import lru_cache
+from pathlib import Path
 from types import SimpleNamespace
 from urllib.parse import unquote_plus
 
@@ -22,6 +24,7 @@ import botocore.endpoint
 import pytest
 from hypothesis import HealthCheck, settings
 
+from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
 from tests.support.caches import install_botocore_caches, install_moto_caches
 
@@ -93,10 +96,26 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 @pytest.fixture(autouse=True)
 def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
-    for module in ("state.ownership.lookup", "cli.stack_search"):
+    for module in ("state.ownership.lookup", "cli.stack_search", "fleet.deployment"):
         monkeypatch.setattr(
-            f"driftwarden.{module}.list_enabled_regions", lambda _: ["us-east-1", "eu-west-1"]
+            f"driftwarden.{module}.list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"]
         )
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cache_root(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Keep the CLI's cache out of the home directory, also in fixtures that outlive a test."""
+    root = tmp_path_factory.mktemp("cache")
+    os.environ[CACHE_ENV_VAR] = str(root)
+    return root
+
+
+@pytest.fixture(autouse=True)
+def cache_folder(cache_root: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Give each test an empty cache. The folder is created on first use."""
+    folder = cache_root / uuid.uuid4().hex
+    monkeypatch.setenv(CACHE_ENV_VAR, str(folder))
+    return folder
 
 
 @pytest.fixture(autouse=True)

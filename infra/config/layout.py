@@ -7,10 +7,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from driftwarden.fleet.deployment import INITIAL_SCANNER_STACKS
 from infra.config.models import DeploymentConfig, WatchedStack
 
-INITIAL_SCANNER_STACKS: Final = 10
-"""Changing it moves the scanners of existing deployments, which replaces their roles and log groups."""
 MAX_SCANNERS_PER_STACK: Final = 50
 """A scanner has about 8 resources and 13 KB. CloudFormation allows 500 resources and 1 MB per template."""
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from infra.config.layout import INITIAL_SCANNER_STACKS
+from driftwarden.fleet.deployment import INITIAL_SCANNER_STACKS
 
 DEPLOYMENT_PREFIX: Final = "dwsmoke-"
 

@@ -12,7 +12,7 @@ from botocore.client import BaseClient
 from click.testing import CliRunner, Result
 
 from driftwarden.aws.clients import Clients
-from driftwarden.fleet.deployment import find_deployment
+from driftwarden.fleet.deployment import describe_deployment
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.manage import (
     delete_stacks,
@@ -83,7 +83,10 @@ def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str], stack_sets: 
                 {"StackName": key, "StackStatus": status, "Description": "Driftwarden: scanners"}
                 for key, status in stacks.items()
             ]
-            return {"Stacks": [{"StackStatus": "DELETE_COMPLETE"}] if name else described}
+            if name:
+                is_kept = f"DeleteStack {name}" not in recorded
+                described = [stack for stack in described if stack["StackName"] == name and is_kept]
+            return {"Stacks": described or [{"StackStatus": "DELETE_COMPLETE"}]}
         if operation == "ListStackResources" and name == "Driftwarden-members":
             return {"StackResourceSummaries": [{"LogicalResourceId": item} for item in stack_sets]}
         if operation == "ListStackResources":
@@ -145,7 +148,7 @@ def test_upgrade_keeps_the_stack_sets_of_the_member_roles(
 ) -> None:
     stacks["Driftwarden-members"] = "CREATE_COMPLETE"
     stack_sets += created
-    delete_unused_stacks(find_deployment(Clients()), DeploymentConfig())
+    delete_unused_stacks(describe_deployment(Clients()), DeploymentConfig())
     assert "DeleteStack Driftwarden-scanners-1" in writes
     assert ("DeleteStack Driftwarden-members" not in writes) == is_kept
     assert ("docs/fleet.md#upgrade-from-030" in capsys.readouterr().err) == is_kept

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import ipaddress
 import math
 import os
@@ -35,10 +36,11 @@ MAX_CONNECTIONS = 32
 EXTERNAL_ID_ENV_VAR = "DRIFTWARDEN_EXTERNAL_ID"
 """Environment variable with the optional external id for sts:AssumeRole."""
 
-_MAX_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1}
+_MAX_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1, "probe": 2}
 """By client purpose. The identity call comes first, so it fails fast if AWS is unreachable."""
-_READ_TIMEOUTS = {"call": 900}
-"""Seconds, by client purpose. The default is 30."""
+_TIMEOUTS = {"call": (5, 900), "probe": (2, 3)}
+"""Seconds to connect and to read, by client purpose."""
+_DEFAULT_TIMEOUTS = (5, 30)
 
 
 class Clients:
@@ -116,6 +118,16 @@ class Clients:
         """Return a client for synchronous invocations (one attempt, 900-second timeout)."""
         client: LambdaClient = self._get_client("call", "lambda", self.region)
         return client
+
+    def probe_client(self, service: str, region: str | None = None) -> Any:
+        """Return a client with short timeouts and two attempts, for an endpoint that may be unreachable."""
+        return self._get_client("probe", service, region or self.region)
+
+    def for_region(self, region: str) -> Clients:
+        """Return clients with another default region. They share these credentials and connections."""
+        other = copy.copy(self)
+        other._cached_session, other._region = self._session, region
+        return other
 
     def close_connections(self) -> None:
         """Close all connections and reset the throttle counts.
@@ -197,7 +209,7 @@ class Clients:
         return self._clients[key]
 
     def _create_client(self, purpose: str, service: str, region: str) -> Any:
-        config = _build_config(max_attempts=_MAX_ATTEMPTS[purpose], timeout=_READ_TIMEOUTS.get(purpose, 30))
+        config = _build_config(purpose)
         client = self._session.client(service, region_name=region, config=config)
         share_tls_context(client)
         client.meta.events.register("before-send", self._check_deadline)
@@ -237,7 +249,7 @@ class Clients:
             session,
             self._role_arn,
             {name: value for name, value in options.items() if value},
-            _build_config(max_attempts=_MAX_ATTEMPTS["identity"]),
+            _build_config("identity"),
         )
 
 
@@ -265,16 +277,17 @@ def build_session_name(*parts: str) -> str:
     return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
 
 
-def _build_config(*, max_attempts: int, timeout: int = 30) -> Config:
+def _build_config(purpose: str) -> Config:
     from botocore.config import Config
 
     from driftwarden.version import __version__
 
+    connect_timeout, read_timeout = _TIMEOUTS.get(purpose, _DEFAULT_TIMEOUTS)
     return Config(
-        retries={"mode": "standard", "total_max_attempts": max_attempts},
+        retries={"mode": "standard", "total_max_attempts": _MAX_ATTEMPTS[purpose]},
         max_pool_connections=MAX_CONNECTIONS,
-        connect_timeout=5,
-        read_timeout=timeout,
+        connect_timeout=connect_timeout,
+        read_timeout=read_timeout,
         # Stops NAT gateways and proxies from dropping the connection during a long invocation.
         tcp_keepalive=True,
         user_agent_extra=f"driftwarden/{__version__}",

@@ -26,6 +26,9 @@ ACCESS_DENIED_CODES: Final = frozenset(
 )
 """The caller lacks a permission."""
 
+NO_REGION_ACCESS_CODES: Final = ACCESS_DENIED_CODES | {"InvalidClientTokenId", "OptInRequired"}
+"""A region that is not enabled rejects the credentials (aws-cloudformation/rain#47)."""
+
 THROTTLING_CODES: Final = frozenset(
     {
         "BandwidthLimitExceeded",

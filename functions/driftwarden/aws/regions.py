@@ -7,13 +7,18 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 
 
-def list_enabled_regions(clients: Clients) -> list[str]:
+def list_enabled_regions(clients: Clients, *, fails_fast: bool = False) -> list[str]:
     """Return the account's enabled regions, or all regions of the partition if account:ListRegions fails.
 
-    ec2:DescribeRegions would answer too, but it needs botocore's largest service model.
+    ec2:DescribeRegions would answer too, but it needs botocore's largest service model. `fails_fast` selects
+    short timeouts.
     """
     try:
-        paginator = clients.get_paginator("account", "list_regions")
+        paginator = (
+            clients.probe_client("account").get_paginator("list_regions")
+            if fails_fast
+            else clients.get_paginator("account", "list_regions")
+        )
         pages = paginator.paginate(RegionOptStatusContains=["ENABLED", "ENABLED_BY_DEFAULT"])
         return [item["RegionName"] for page in pages for item in page["Regions"]]
     except (BotoCoreError, ClientError, LookupError):

@@ -75,7 +75,7 @@ def scan(
     from driftwarden.fleet.deployment import find_deployment
 
     out = ConsoleOutput(json=as_json, redactor=redactor)
-    return scan_now(find_deployment(Clients(profile=profile), deployment), names, out)
+    return scan_now(find_deployment(Clients(profile=profile), deployment, out.print_note), names, out)
 
 
 @click.command()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -39,6 +40,7 @@ REPLACEMENTS: Final[Mapping[str, str]] = {
 }
 """What to do instead, by removed command, flag or value."""
 _MAX_SUMMARY_LENGTH: Final = 200
+_ARGUMENTS_KEY: Final = "driftwarden.arguments"
 
 
 def format_usage_error(error: click.ClickException, arguments: Sequence[str]) -> str:
@@ -47,6 +49,12 @@ def format_usage_error(error: click.ClickException, arguments: Sequence[str]) ->
     given = {part for argument in arguments for part in argument.split("=")}
     removed = [word for word in re.findall(r"[\w-]+", message) if word in given and word in REPLACEMENTS]
     return f"{removed[0]} was removed: {REPLACEMENTS[removed[0]]}." if removed else message
+
+
+def format_current_command(*options: str) -> str:
+    """Return the command line of the running `SectionedCommand`, with more options."""
+    context = click.get_current_context()
+    return f"{context.command_path} {shlex.join((*context.meta[_ARGUMENTS_KEY], *options))}"
 
 
 class SectionedGroup(click.Group):
@@ -63,6 +71,10 @@ class SectionedGroup(click.Group):
 
 class SectionedCommand(click.Command):
     """Lists its options by `OPTION_SECTIONS`."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[_ARGUMENTS_KEY] = tuple(args)
+        return super().parse_args(ctx, args)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         options = (param for param in self.get_params(ctx) if isinstance(param, click.Option))

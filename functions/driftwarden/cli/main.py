@@ -139,7 +139,10 @@ def drift(redactor: Redactor, /, **options: Any) -> int:
 
     _check_drift_options(options)
     is_text = resolve_format(options["output_format"], as_json=options["as_json"]) == "text"
-    return run_drift(create_session(redactor, options, as_json=not is_text), options)
+    is_read_only = not (options["accept"] or options["revert"])
+    return run_drift(
+        create_session(redactor, options, as_json=not is_text, trusts_absence=is_read_only), options
+    )
 
 
 def _check_drift_options(options: dict[str, Any]) -> None:

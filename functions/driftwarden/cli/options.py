@@ -14,6 +14,7 @@ from click.core import ParameterSource
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.stack_search import ALL_REGIONS
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel, SourceKind
@@ -100,7 +101,7 @@ connection_options = _combine_options(
 )
 
 deployment_option = click.option(
-    "--deployment", default="Driftwarden", show_default=True, help="CloudFormation stack of the deployment."
+    "--deployment", default="Driftwarden", show_default=True, help="The deployment's stack, in any region."
 )
 
 deployment_options = _combine_options(
@@ -176,10 +177,13 @@ remediation_options = _combine_options(
 )
 
 
-def create_session(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> CommandSession:
+def create_session(
+    redactor: Redactor, options: dict[str, Any], *, as_json: bool = False, trusts_absence: bool = False
+) -> CommandSession:
     """Create a session from the parsed `connection_options`, without a request to AWS.
 
     Its source is cdkd. Use `StackSearch` to find the source of the command's stacks.
+    For `trusts_absence`, see `find_deployment`.
     """
     out = ConsoleOutput(json=as_json, redactor=redactor)
     if options["verbose"]:
@@ -190,7 +194,9 @@ def create_session(redactor: Redactor, options: dict[str, Any], *, as_json: bool
     store = open_source(
         SourceKind.CDKD, clients, state_bucket=options["state_bucket"], state_prefix=options["state_prefix"]
     )
-    return CommandSession(store=store, clients=clients, redactor=redactor, out=out)
+    own = [Clients(region=options["region"], profile=options["profile"])] if options["role_arn"] else []
+    deployments = DeploymentLookup([clients, *own], out.print_note, trusts_absence)
+    return CommandSession(store=store, clients=clients, redactor=redactor, out=out, deployments=deployments)
 
 
 def resolve_format(output_format: str | None, *, as_json: bool) -> str:

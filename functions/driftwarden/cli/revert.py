@@ -33,8 +33,12 @@ def pass_gate(command: Callable[..., int]) -> Callable[..., int]:
         # Imported lazily: it is slow to load and only these commands need it.
         from driftwarden.remediation.approval.client import ApprovalClient
 
-        client = ApprovalClient.from_deployment(Clients(profile=options["profile"]), options["deployment"])
-        return command(client, ConsoleOutput(json=options["as_json"], redactor=redactor), **options)
+        clients, out = (
+            Clients(profile=options["profile"]),
+            ConsoleOutput(json=options["as_json"], redactor=redactor),
+        )
+        client = ApprovalClient.from_deployment(clients, options["deployment"], out.print_note)
+        return command(client, out, default_region=clients.region, **options)
 
     return run
 

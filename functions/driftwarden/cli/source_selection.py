@@ -3,20 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
-from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
 from driftwarden.core.model import SourceKind
 from driftwarden.scan.sources import open_source
-from driftwarden.state.cloudformation.api import StackApi
-from driftwarden.state.cloudformation.description import StackDescription
 
 
 def switch_source(session: CommandSession, kind: SourceKind, options: Mapping[str, Any]) -> CommandSession:
@@ -27,7 +23,7 @@ def switch_source(session: CommandSession, kind: SourceKind, options: Mapping[st
     """
     bucket, owner = None, None
     if kind is SourceKind.CLOUDFORMATION:
-        bucket, owner = locate_control_bucket(session.clients, options, session.out)
+        bucket, owner = locate_control_bucket(session, options)
     store = open_source(
         kind,
         session.clients,
@@ -39,31 +35,18 @@ def switch_source(session: CommandSession, kind: SourceKind, options: Mapping[st
     return replace(session, store=store)
 
 
-def locate_control_bucket(
-    clients: Clients, options: Mapping[str, Any], out: ConsoleOutput
-) -> tuple[str | None, Clients]:
+def locate_control_bucket(session: CommandSession, options: Mapping[str, Any]) -> tuple[str | None, Clients]:
     """Return the bucket's name, if there is one, and the clients of the account that owns it."""
     if options["control_bucket"] or "deployment" not in options:
-        return options["control_bucket"], clients
-    accounts = [clients]
-    if options["role_arn"]:
-        # The role may be in a member account, and the deployment in the caller's own.
-        accounts.append(Clients(region=options["region"], profile=options["profile"]))
+        return options["control_bucket"], session.clients
     try:
-        return _find_deployment_bucket(accounts, options["deployment"])
-    except StateError as error:
+        deployment = session.deployments.find(options["deployment"])
+        return deployment.get_output(CONTROL_OUTPUT), deployment.clients
+    except ConfigurationError as error:
+        if isinstance(error, DeploymentNotFound) and options["deployment"] == DEFAULT_DEPLOYMENT:
+            return None, session.clients
         problem = f"The deployment's accepted values and ignore rules could not be located. {error}"
         if options.get("accept") or options.get("revert"):
             raise ConfigurationError(f"{problem} You can also pass --control-bucket.") from error
-        out.warn(problem)
-        return None, clients
-
-
-def _find_deployment_bucket(accounts: list[Clients], deployment: str) -> tuple[str | None, Clients]:
-    for clients in accounts:
-        with suppress(StateNotFound):
-            stack = StackDescription(StackApi(clients, clients.region).describe(deployment))
-            return stack.outputs.get(CONTROL_OUTPUT), clients
-    if deployment != DEFAULT_DEPLOYMENT:
-        raise StateNotFound(f"There is no deployment {deployment} in {accounts[0].region}.")
-    return None, accounts[0]
+        session.out.warn(problem)
+        return None, session.clients

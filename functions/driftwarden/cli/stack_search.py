@@ -38,6 +38,7 @@ class StackSearch:
 
     Attributes:
         failures: Why a source could not be searched, by (source, region). The region may be empty.
+        other_regions: Where the deployment's records located stacks that the default region lacks.
     """
 
     def __init__(
@@ -50,6 +51,7 @@ class StackSearch:
         self._searched: dict[SourceKind, str] = {}
         self._misses: list[str] = []
         self.failures: dict[tuple[SourceKind, str], str] = {}
+        self.other_regions: list[str] = []
         if source := options["source"]:
             self._skipped = {kind: f"--source is {source}" for kind in SourceKind if kind != source}
         elif options["state_bucket"] and not any(map(identifies_stack, targets)):
@@ -175,22 +177,38 @@ class StackSearch:
             count = sum(ref.source is kind for ref in refs)
             problem = "; NOT fully readable" if any(kind is source for source, _ in self.failures) else ""
             place = self._searched.get(kind, "state bucket")
+            if kind is SourceKind.CLOUDFORMATION:
+                place = ", ".join([place, *self.other_regions])
             parts.append(f"{name}: {format_count(count, 'stack')} ({place}{problem})")
         self._session.out.print_note(f"Covered {', '.join(parts)}")
 
     def _select_by_name(self, name: str, *, nested: bool) -> list[StackRef]:
+        def select(store: StackSource, region: str | None) -> Sequence[StackRef]:
+            return store.select([name], stack_region=region, nested=nested)
+
         if is_construct_path(name):
             refs = self._search(partial(_select_by_path, name, nested))
         else:
-            refs = self._search(
-                lambda store, region: store.select([name], stack_region=region, nested=nested)
-            )
+            refs = self._search(select) or self._search_recorded_regions(name, select)
         if not refs:
             raise self._build_not_found_error(name)
         if len({ref.source for ref in refs}) > 1 and not is_pattern(name):
             raise UsageError(
                 f"Both cdkd and CloudFormation have a stack {format_untrusted(name)}. Use --source."
             )
+        return refs
+
+    def _search_recorded_regions(self, name: str, query: _Query) -> list[StackRef]:
+        """Run a query in the other regions in which the deployment has scanned a stack of this name."""
+        if self._regions or self.is_limited_to_cdkd or is_pattern(name) or "deployment" not in self._options:
+            return []
+        from driftwarden.cli.commands.scanner_data import list_recorded_regions
+
+        refs: list[StackRef] = []
+        for region in list_recorded_regions(self._session, self._options, name):
+            with suppress(StateNotFound):
+                refs += query(self._stores[SourceKind.CLOUDFORMATION], region)
+        self.other_regions = sorted({*self.other_regions, *(ref.region for ref in refs)})
         return refs
 
     def _search(self, query: _Query) -> list[StackRef]:
@@ -258,6 +276,8 @@ class StackSearch:
             with suppress(StateError):
                 known = {ref.name for ref in self._stores[SourceKind.CLOUDFORMATION].list_stacks()}
                 messages += [suggest_names(name, known, "CloudFormation has")] if known else []
+        if not (self._regions or self.is_limited_to_cdkd) and "regions" in self._options:
+            messages.append(f"To search every region, add --stack-region {ALL_REGIONS}.")
         messages += (f"{SOURCE_NAMES[kind]} was not searched: {why}." for kind, why in self._skipped.items())
         return StateNotFound(" ".join(messages))
 

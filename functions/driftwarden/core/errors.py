@@ -22,6 +22,14 @@ class RoleNotAssumed(ConfigurationError):
     """sts:AssumeRole failed."""
 
 
+class DeploymentNotFound(ConfigurationError):
+    """No region that could be searched has the deployment."""
+
+
+class DeploymentUnavailable(ConfigurationError):
+    """A deployment is known to exist, but cannot be described or told from another."""
+
+
 class StateError(DriftwardenError):
     """Base class of errors in reading or writing a stack's declared state."""
 

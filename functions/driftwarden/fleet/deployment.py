@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import cached_property, partial
 from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel, ValidationError
@@ -14,15 +16,20 @@ from pydantic import BaseModel, ValidationError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
-from driftwarden.core.deployment_outputs import REPORTS_OUTPUT, is_standalone_stack
-from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.deployment_outputs import (
+    REPORTS_OUTPUT,
+)
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.region_search import CloudFormationStack, RegionSearch, describe_stack
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
 MEMBER_STACK: Final = "driftwarden-member"
 ORGANIZATION_STACK: Final = "driftwarden-organization"
+INITIAL_SCANNER_STACKS: Final = 10
+"""Changing it moves the scanners of existing deployments, which replaces their roles and log groups."""
 _DEPENDENT_SUFFIX: Final = r"-(scanners-\d+|fleets|members)"
 
 
@@ -74,28 +81,37 @@ class FleetScanTarget(ScanTarget):
 T = TypeVar("T", bound=ScanTarget)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class CloudFormationStack:
-    """The relevant fields of a DescribeStacks entry."""
-
-    name: str
-    status: str
-    description: str
-    outputs: Mapping[str, str]
-
-    @property
-    def is_standalone(self) -> bool:
-        """Whether `make deploy` created it, as opposed to a user's CDK app that embeds the constructs."""
-        return is_standalone_stack(self.description, self.outputs)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class Deployment:
-    """The main stack of a deployment, and the scanner and fleet stacks that depend on it."""
+    """The stacks of a deployment. The default region of `clients` is the deployment's."""
 
     clients: Clients
     main: CloudFormationStack
-    dependents: tuple[CloudFormationStack, ...]
+
+    @cached_property
+    def dependents(self) -> tuple[CloudFormationStack, ...]:
+        """The scanner and fleet stacks. They are described by name, which needs no ListStacks.
+
+        Raises:
+            ConfigurationError: A request failed.
+        """
+        if self.main.is_template or not self.main.is_standalone:
+            return ()
+        found = self._describe_dependents(["fleets", "members"])
+        numbers, modulus = [*range(1, INITIAL_SCANNER_STACKS + 1)], INITIAL_SCANNER_STACKS
+        # A full group n moves half of its scanners to n + 10, then to n + 20, n + 40 and so on.
+        while added := self._describe_dependents(f"scanners-{number}" for number in numbers):
+            found += added
+            suffixes = (stack.name.rpartition("-")[2] for stack in found)
+            numbers, modulus = [int(suffix) + modulus for suffix in suffixes if suffix.isdigit()], 2 * modulus
+        return tuple(found)
+
+    def _describe_dependents(self, suffixes: Iterable[str]) -> list[CloudFormationStack]:
+        describe = partial(describe_stack, self.clients.retrying_client("cloudformation"))
+        with translate_aws_errors(f"describe the stacks of {self.main.name}"), ThreadPoolExecutor(5) as pool:
+            stacks = pool.map(describe, (f"{self.main.name}-{suffix}" for suffix in suffixes))
+            # The main stack of another deployment can have a matching name.
+            return [stack for stack in stacks if stack and stack.is_standalone and not stack.has_buckets]
 
     @property
     def stacks(self) -> tuple[CloudFormationStack, ...]:
@@ -156,42 +172,55 @@ def has_own_name(ref: StackRef, deployment: str) -> bool:
     return ref.source == SourceKind.CLOUDFORMATION and bool(re.fullmatch(pattern, ref.lineage[-1]))
 
 
-def find_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Deployment:
-    """Find a deployment with cloudformation:DescribeStacks.
+def find_deployment(
+    clients: Clients,
+    name: str = DEFAULT_DEPLOYMENT,
+    notify: Callable[[str], None] | None = None,
+    *,
+    trusts_absence: bool = False,
+) -> Deployment:
+    """Find a deployment in any region, and remember that region.
+
+    The remembered and the default region are always searched. The other enabled regions are searched unless
+    the remembered one still has the deployment. Regions that deny the request are skipped.
 
     Args:
-        clients: Clients for the deployment's account and region.
-        name: The `deployment` setting, or the name of the stack that contains the `DriftScanner` construct.
+        clients: Clients for the deployment's account.
+        name: The name of its main stack. `NAME@REGION` searches only that region.
+        notify: Receives a message if the deployment is outside the default region.
+        trusts_absence: Skip the other regions if a recent search found nothing. Never set it for a write.
 
     Raises:
-        ConfigurationError: The request failed, or there is no such deployment.
+        DeploymentNotFound: There is no such deployment.
+        DeploymentUnavailable: Several regions have one, or the request in the remembered region failed.
+        ConfigurationError: None was found, and the request in the default region failed.
     """
-    with translate_aws_errors("describe the CloudFormation stacks"):
-        stacks = {
-            stack["StackName"]: CloudFormationStack(
-                name=stack["StackName"],
-                status=stack["StackStatus"],
-                description=stack.get("Description", ""),
-                outputs={output["OutputKey"]: output["OutputValue"] for output in stack.get("Outputs", [])},
-            )
-            for page in clients.get_paginator("cloudformation", "describe_stacks").paginate()
-            for stack in page["Stacks"]
-            if stack["StackStatus"] != "DELETE_COMPLETE"
-        }
-    if name not in stacks:
-        raise ConfigurationError(
+    if "@" in name:
+        name, _, region = name.partition("@")
+        if region not in (clients.region, *clients.list_known_regions("cloudformation")):
+            raise ConfigurationError(f"--deployment: {region} is not a region. Use NAME or NAME@REGION.")
+        return describe_deployment(clients.for_region(region), name)
+    region, main = RegionSearch(clients, name).run(trusts_absence=trusts_absence)
+    if notify and region != clients.region:
+        notify(f"Using the deployment {name} in {region}.")
+    return Deployment(clients=clients.for_region(region), main=main)
+
+
+def describe_deployment(clients: Clients, name: str = DEFAULT_DEPLOYMENT) -> Deployment:
+    """Return the deployment in the default region of `clients`.
+
+    Raises:
+        DeploymentNotFound: That region has no such stack.
+        ConfigurationError: The request failed.
+    """
+    with translate_aws_errors(f"describe the stack {name} in {clients.region}"):
+        stack = describe_stack(clients.retrying_client("cloudformation"), name)
+    if stack is None:
+        raise DeploymentNotFound(
             f"There is no deployment {name} in {clients.region} of account {clients.account_id}. "
-            "Check AWS_REGION and --deployment, or run `make deploy`."
+            "Check the account, the region and --deployment."
         )
-    dependents = tuple(
-        stack
-        for stack in stacks.values()
-        if re.fullmatch(re.escape(name) + _DEPENDENT_SUFFIX, stack.name)
-        and stack.is_standalone
-        # The main stack of another deployment can have a matching name.
-        and REPORTS_OUTPUT not in stack.outputs
-    )
-    return Deployment(clients=clients, main=stacks[name], dependents=dependents)
+    return Deployment(clients=clients, main=stack)
 
 
 def stop_running_executions(clients: Clients, machine_arns: Iterable[str]) -> None:

@@ -21,7 +21,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, AcceptanceTarget, Path, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.digests import digest_declaration, digest_value
-from driftwarden.state.bucket import StateBucket
+from driftwarden.state.bucket import FetchedObject, StateBucket
 
 _ADVICE: Final = {
     "corrupt": " Restore an earlier version of it, or accept the values again.",
@@ -138,6 +138,19 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
     return replace(state, acceptances_error=message, warnings=(*state.warnings, message))
 
 
+def fetch_replaceable(bucket: StateBucket, key: str, state: StackState) -> FetchedObject | None:
+    """Return the stored acceptances. Raises StateError if they are unreadable or have a newer version."""
+    if stored := bucket.get(key):
+        try:
+            _parse_document(stored.body, state)
+        except InvalidObjectError as error:
+            if error.is_newer:
+                raise StateError(
+                    f"{format_s3_uri(bucket.name, key)} {error}. Nothing was accepted."
+                ) from None
+    return stored
+
+
 def save_acceptances(
     bucket: StateBucket, key: str, state: StackState, added: Mapping[str, Sequence[Acceptance]]
 ) -> None:
@@ -146,16 +159,12 @@ def save_acceptances(
     Raises:
         StateError: An S3 call failed, or the object was modified concurrently or has a newer version.
     """
-    stored = bucket.get(key)
+    stored = fetch_replaceable(bucket, key, state)
     previous = AcceptanceDocument(resources={})
     if stored:
         try:
             previous = _parse_document(stored.body, state)
         except InvalidObjectError as error:
-            if error.is_newer:
-                raise StateError(
-                    f"{format_s3_uri(bucket.name, key)} {error}. Nothing was accepted."
-                ) from None
             digest = hashlib.sha256(stored.body).hexdigest()[:12]
             with suppress(StateConflict):  # An earlier attempt made the copy.
                 bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)

@@ -11,7 +11,7 @@ from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import Acceptance, StackRef, StackState
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.unconfirmed import UnconfirmedRevert
-from driftwarden.state.acceptances import attach_acceptances, save_acceptances
+from driftwarden.state.acceptances import attach_acceptances, fetch_replaceable, save_acceptances
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
@@ -103,6 +103,11 @@ class ControlStore:
         if not self.has_bucket:
             return state
         return attach_acceptances(self.bucket, self._keys.build_acceptances_key(state.ref), state)
+
+    def check_can_accept(self, state: StackState) -> None:
+        """Raise now what `add_acceptances` would raise for a missing bucket or permission, or a held lock."""
+        with self.lock(state.ref, LockOperation.ACCEPT):
+            fetch_replaceable(self.bucket, self._keys.build_acceptances_key(state.ref), state)
 
     def add_acceptances(
         self, state: StackState, added: Mapping[str, Sequence[Acceptance]], *, lock: StackLock

@@ -92,6 +92,7 @@ def _check_schema_age() -> Check:
 
 def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
     deployment = find_deployment(clients, name)
+    clients = deployment.clients
     scanners, fleets = deployment.list_targets(StackScanTarget), deployment.list_targets(FleetScanTarget)
     if unstable := [stack for stack in deployment.stacks if stack.status not in _STABLE_STATUSES]:
         statuses = " ".join(f"{stack.name} is {stack.status}." for stack in unstable)

@@ -17,6 +17,7 @@ from driftwarden.cli.commands.session import (
     load_ignore_rules,
     scan_for_findings,
 )
+from driftwarden.cli.help_sections import format_current_command
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.stack_search import SOURCE_NAMES, StackSearch, identifies_stack
 from driftwarden.core.construct_paths import find_selector, is_construct_path
@@ -63,6 +64,11 @@ def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
             refs = search.select(names, all_stacks=options["every"])
     search.print_coverage(refs)
     direction = next((name for name in ("accept", "revert") if options[name]), "")
+    if direction and (regions := search.other_regions):
+        commands = " or ".join(f"`{format_current_command('--stack-region', region)}`" for region in regions)
+        raise UsageError(
+            f"Nothing was changed, because a stack is not in {session.clients.region}. Run {commands}."
+        )
     if direction or only:
         search.require_one_source(refs, f"--{direction or 'only'}")
     groups = []
@@ -98,6 +104,7 @@ def _create_settings_builder(
     def build(source: CommandSession) -> ScanSettings:
         # The lenient default exists only to agree with `cdkd drift`.
         strict = options["strict"] or source.store.kind is not SourceKind.CDKD
+        is_required = _requires_control_objects(source, options)
         return replace(
             load_snapshots() if strict or options["accept"] or options["revert"] else ScanSettings(),
             undeclared=options["undeclared"] or ("drift" if strict else "report"),
@@ -105,10 +112,18 @@ def _create_settings_builder(
             strict=strict or options["accept"],
             follows_cdkd=not (strict or options["revert"]),
             removes_additions=options["remove_undeclared"],
-            ignore=load_ignore_rules(source, options["ignore_file"]),
+            ignore=load_ignore_rules(source, options["ignore_file"], is_required=is_required),
         )
 
     return build
+
+
+def _requires_control_objects(source: CommandSession, options: Mapping[str, Any]) -> bool:
+    """Return whether unreadable acceptances or rules stop the command, because it could undo their values."""
+    if not options["revert"]:
+        return False
+    # Without a deployment, a role that cdkd uses may be able to read only cdkd's own keys.
+    return source.store.kind is not SourceKind.CDKD or source.deployments.is_known(options["deployment"])
 
 
 def _parse_selectors(
@@ -138,5 +153,6 @@ def _remediate(stacks: SourceStacks, options: Mapping[str, Any]) -> int:
         concurrency=options["concurrency"],
         remove_undeclared=options["remove_undeclared"],
         arguments=list_scan_arguments(),
+        requires_acceptances=_requires_control_objects(stacks.session, options),
     )
     return remediate_stacks(stacks.session, stacks.refs, stacks.settings, remediation)

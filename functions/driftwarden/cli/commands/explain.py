@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands import inspect
-from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket, require_reports_bucket
+from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.commands.session import CommandSession, load_ignore_rules, scan_for_findings
 from driftwarden.cli.commands.stored_finding import StoredFinding, find_stored_stack, load_stored_finding
 from driftwarden.cli.explain_text import ResourceDetails, format_explanation
@@ -58,14 +56,14 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
     if not resource and not identifies_stack(target):
         raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
     name = resource or target
-    hub, bucket = _find_deployment(session, options)
+    bucket = find_reports_bucket(session, options["reports_bucket"], options["deployment"])
     stack = _find_stored_stack(session, bucket, name) if is_finding_id(target) else None
     if stack is None:
         ref = inspect.find_resource_stack(StackSearch(session, options, [target, name]), target, resource)
         stack = StackId.from_ref(ref, session.clients.account_id)
     needs_history = is_finding_id(name) or not session.out.json
     stored = _load_scanner_data(session, bucket if needs_history else None, stack, name)
-    settings = add_snapshots(hub, ScanSettings(undeclared="drift", strict=True), bucket)
+    settings = add_snapshots(session, ScanSettings(undeclared="drift", strict=True), bucket)
     try:
         source = _open_stack(session, stack, stored, options)
         settings = replace(settings, ignore=() if session.out.json else load_ignore_rules(source, None))
@@ -87,19 +85,6 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
         details = replace(details, report_url=bucket.get_url(key), scanner=report.scanner)
     session.out.print_lines(format_explanation(details, commands, verbose=options["verbose"]))
     return 0
-
-
-def _find_deployment(
-    session: CommandSession, options: Mapping[str, Any]
-) -> tuple[CommandSession, ReportBucket | None]:
-    """Return a session for the deployment's account, and its reports bucket."""
-    arguments = options["reports_bucket"], options["deployment"]
-    if options["role_arn"]:
-        # The role may be in a member account, and the deployment in the caller's own.
-        with suppress(ConfigurationError):
-            return session, require_reports_bucket(session, *arguments)
-        session = replace(session, clients=Clients(region=options["region"], profile=options["profile"]))
-    return session, find_reports_bucket(session, *arguments)
 
 
 def _find_stored_stack(session: CommandSession, bucket: ReportBucket | None, name: str) -> StackId | None:

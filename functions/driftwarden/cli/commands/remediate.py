@@ -65,6 +65,8 @@ class RemediationOptions:
     """Also remove undeclared values when reverting."""
     arguments: tuple[str, ...] = ()
     """The command-line options that a suggested command needs to scan in the same way."""
+    requires_acceptances: bool = False
+    """Refuse a stack whose acceptances could not be loaded."""
 
     def format_command(self, ref: StackRef, logical_id: str, path: str) -> str:
         """Return the shell command that reverts one finding."""
@@ -85,7 +87,7 @@ def remediate_stacks(
         if not session.store.control.has_bucket:
             session.out.warn(
                 "no control bucket was found, so no accepted values or stored ignore rules are kept. If you "
-                "have any, run this in the deployment's account and region, or pass --control-bucket."
+                "have any, run this in the deployment's account, or pass --control-bucket."
             )
     only, loaded = apply_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
     settings = replace(settings, only=only, includes_unsettled=True)
@@ -151,6 +153,8 @@ def _remediate_stack(
     try:
         if scanned.scanner.state.unreadable:
             raise StateUnreadable(format_unreadable_state(scanned.scanner.state))
+        if options.requires_acceptances and (problem := scanned.scanner.state.acceptances_error):
+            raise StateUnreadable(f"Nothing was reverted, because it could undo an accepted value. {problem}")
         session.store.check_writable(report.ref)
         if options.direction == "accept":
             return _accept(session, scanned, options)
@@ -168,6 +172,8 @@ def _accept(session: CommandSession, scanned: StackScanDetails, options: Remedia
         SOURCE_ADVICE[plan.ref.source],
         {"stack": text.format_stack(plan.ref), "count": plan.edit_count},
     )
+    if plan.edit_count and not (options.dry_run or options.skip_confirmation):
+        session.store.control.check_can_accept(scanned.scanner.state)
     if _confirm_changes(session, options, plan.edit_count, f"{advice.accept_prompt.format(**fields)}?"):
         # Piped input has only the answers to confirmations.
         if not (options.reason or options.skip_confirmation) and sys.stdin.isatty():

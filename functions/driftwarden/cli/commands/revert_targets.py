@@ -40,7 +40,7 @@ def build_selection(
     account, name = names[0].split("/", 1) if re.match(r"\d{12}/", names[0]) else ("", names[0])
     if not is_construct_path(name):
         return (
-            {"stack": name, "region": client.clients.region}
+            {"stack": name, "region": options["default_region"]}
             | selection
             | ({"account": account} if account else {})
         )

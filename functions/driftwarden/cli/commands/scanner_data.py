@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
+from typing import Any
 
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.model import StackId
-from driftwarden.fleet.deployment import find_deployment
+from driftwarden.core.errors import ConfigurationError, PublishError, StateError
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
 from driftwarden.scan.stack import ScanSettings
+from driftwarden.state.bucket import find_bucket
 
 
 def require_reports_bucket(session: CommandSession, name: str | None, deployment: str) -> ReportBucket:
@@ -30,9 +33,12 @@ def require_reports_bucket(session: CommandSession, name: str | None, deployment
         ConfigurationError: No bucket is named and the deployment lookup failed.
     """
     if name:
-        return ReportBucket(session.clients, name)
+        clients = session.clients
+        with suppress(StateError):  # The key is in the bucket's region. A later request reports the error.
+            clients = clients.for_region(find_bucket(clients, name).region)
+        return ReportBucket(clients, name)
     try:
-        return find_deployment(session.clients, deployment).reports
+        return session.deployments.find(deployment).reports
     except ConfigurationError as error:
         raise ConfigurationError(f"{error} You can also pass --reports-bucket.") from error
 
@@ -44,6 +50,17 @@ def find_reports_bucket(session: CommandSession, name: str | None, deployment: s
     except ConfigurationError as error:
         session.out.warn(f"no snapshots or history found. {NOT_CHECKED} {error}")
         return None
+
+
+def list_recorded_regions(session: CommandSession, options: Mapping[str, Any], name: str) -> list[str]:
+    """Return the regions in which the deployment has scanned this account's CloudFormation stack `name`."""
+    try:
+        bucket = require_reports_bucket(session, options.get("reports_bucket"), options["deployment"])
+        stacks = bucket.list_stacks(HISTORIES)
+    except (ConfigurationError, PublishError):
+        return []  # The caller reports that the stack was not found, and suggests --stack-region.
+    wanted = (session.clients.account_id, name, SourceKind.CLOUDFORMATION)
+    return sorted(stack.region for stack in stacks if (stack.account, stack.name, stack.source) == wanted)
 
 
 def find_scanner(bucket: ReportBucket, stack: StackId) -> ScannerInfo | None:
@@ -62,6 +79,6 @@ def add_snapshots(
         return settings
     # Remediation compares a stack several times; the cache prints each warning once.
     reader = SnapshotReader(
-        bucket=bucket, warn=cache(session.out.warn), key_clients=session.clients, uses_event_history=True
+        bucket=bucket, warn=cache(session.out.warn), key_clients=bucket.clients, uses_event_history=True
     )
     return replace(settings, compare_snapshot=reader.compare, list_members=partial(load_members, bucket))

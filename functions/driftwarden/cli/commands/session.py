@@ -10,6 +10,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.core.errors import (
     ConfigurationError,
     StateBucketError,
@@ -42,6 +43,7 @@ class CommandSession:
     clients: Clients
     redactor: Redactor
     out: ConsoleOutput
+    deployments: DeploymentLookup
     limits: RateLimiter = field(default_factory=RateLimiter)
     """API rate limits shared by all scans of the account."""
 
@@ -121,14 +123,17 @@ def warn_unmatched_paths(
             session.out.warn(f"--only: {text}")
 
 
-def load_ignore_rules(session: CommandSession, file: Path | None) -> tuple[FileRule, ...]:
+def load_ignore_rules(
+    session: CommandSession, file: Path | None, *, is_required: bool = False
+) -> tuple[FileRule, ...]:
     """Load ignore rules from `file`, or from the state bucket if it is None.
 
-    If the rules in the bucket cannot be read, a warning is printed and nothing is ignored.
+    If the rules in the bucket cannot be read, a warning is printed and nothing is ignored, unless
+    `is_required` is set.
 
     Raises:
         ConfigurationError: The file is unreadable or a rule is invalid.
-        StateError: The state bucket does not exist.
+        StateError: The state bucket does not exist, or the required rules could not be read.
     """
     if file is not None:
         try:
@@ -140,6 +145,10 @@ def load_ignore_rules(session: CommandSession, file: Path | None) -> tuple[FileR
     try:
         return session.store.control.load_ignore_rules()
     except StateBucketError as error:
+        if is_required:
+            raise StateError(
+                f"Nothing was reverted, because the ignore rules are unknown. {error}"
+            ) from error
         session.out.warn(f"no ignore rule is applied: {error}")
         return ()
 

@@ -17,7 +17,6 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.fleet.deployment import find_deployment
 from driftwarden.fleet.download import download_pages
 from driftwarden.fleet.filters import StackFilter
 from driftwarden.fleet.page import render_fleet_page
@@ -107,7 +106,7 @@ def _load(
         reports = ReportBucket(session.clients, name)
         return reports, load_status(reports, None, now)
     try:
-        deployment = find_deployment(session.clients, options["deployment"])
+        deployment = session.deployments.find(options["deployment"])
     except ConfigurationError as error:
         advice = (
             "You can also pass --reports-bucket. To scan without a deployment, run `driftwarden drift --all`."

@@ -20,6 +20,7 @@ from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch,
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.versioned import ExtensibleModel
+from driftwarden.fleet.deployment import find_deployment
 from driftwarden.remediation.approval.audit_store import AuditStore
 from driftwarden.remediation.approval.documents import (
     Decision,
@@ -94,23 +95,16 @@ class ApprovalClient:
     sleep: Callable[[float], None] = field(default=time.sleep)
 
     @classmethod
-    def from_deployment(cls, clients: Clients, deployment: str) -> ApprovalClient:
-        """Create a client from the outputs of the CloudFormation stack `deployment`.
+    def from_deployment(
+        cls, clients: Clients, deployment: str, notify: Callable[[str], None] | None = None
+    ) -> ApprovalClient:
+        """Create a client for the gate of a deployment in any region. See `find_deployment`.
 
         Raises:
-            ConfigurationError: DescribeStacks failed, or the stack has no approval gate.
+            ConfigurationError: The deployment was not found, or has no approval gate.
         """
-        try:
-            response = clients.retrying_client("cloudformation").describe_stacks(StackName=deployment)
-        except (BotoCoreError, ClientError) as error:
-            raise ConfigurationError(
-                f"The deployment {deployment} was not found ({format_aws_error(error)}). "
-                f"Name the CloudFormation "
-                "stack of Driftwarden with --deployment, and check account and region."
-            ) from error
-        outputs = {
-            output["OutputKey"]: output["OutputValue"] for output in response["Stacks"][0].get("Outputs", [])
-        }
+        found = find_deployment(clients, deployment, notify)
+        outputs = found.main.outputs
         missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
@@ -118,7 +112,7 @@ class ApprovalClient:
                 "revert = true and run `make deploy`, or deploy the template with AllowReverts=yes."
             )
         return cls(
-            clients=clients,
+            clients=found.clients,
             gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
         )
 

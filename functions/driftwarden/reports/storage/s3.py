@@ -38,6 +38,7 @@ class ReportBucket:
 
     def __init__(self, clients: Clients, name: str, *, owner: str | None = None) -> None:
         self.name = name
+        self.clients = clients
         self.region = clients.region
         self.client = clients.retrying_client("s3")
         self.bucket_params: dict[str, Any] = {"Bucket": name} | (

@@ -42,6 +42,13 @@ _NO_SUCH_STACK: Final = re.compile("does not exist|at 'stackName' failed to sati
 """The second message is for a name that no stack can have, such as the CDK path `Prod/Shop`."""
 
 
+def is_missing_stack(error: Exception) -> bool:
+    """Return whether an AWS error says that the requested stack does not exist."""
+    return get_error_code(error) == "ValidationError" and bool(
+        _NO_SUCH_STACK.search(get_error_message(error))
+    )
+
+
 @dataclass(frozen=True, slots=True)
 class StackApi:
     """CloudFormation in one region. `stack` is a stack's name or ARN.
@@ -127,7 +134,7 @@ class StackApi:
             yield
         except (ClientError, BotoCoreError) as error:
             code = get_error_code(error)
-            if stack and code == "ValidationError" and _NO_SUCH_STACK.search(get_error_message(error)):
+            if stack and is_missing_stack(error):
                 raise self.build_not_found_error(stack) from error
             if code == "ChangeSetNotFound":
                 raise StateError(f"Stack {format_untrusted(stack)} has no such change set.") from error

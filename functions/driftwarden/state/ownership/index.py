@@ -12,15 +12,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final, Protocol
 
-from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, get_error_code
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
 from driftwarden.state.ownership.declarations import StackDeclarations
 from driftwarden.state.ownership.storage import IndexContent, IndexStorage
 
 _TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
-_NO_ACCESS_CODES: Final = ACCESS_DENIED_CODES | {"InvalidClientTokenId", "OptInRequired"}
-"""A region that is not enabled rejects the credentials (aws-cloudformation/rain#47)."""
 
 
 _cache: Final[dict[tuple[str, str], IndexContent]] = {}
@@ -130,7 +128,7 @@ class StackIndex:
                 self._listed = self.source.list_stacks()
             except StateError as error:
                 self._listed, self._listing_failure = {}, str(error)
-                self.is_denied = get_error_code(error.__cause__) in _NO_ACCESS_CODES
+                self.is_denied = get_error_code(error.__cause__) in NO_REGION_ACCESS_CODES
             if self._listed:
                 self._merge(_cache.get(self._cache_key, IndexContent()))
         return self._listed

@@ -13,7 +13,10 @@ import pytest
 from botocore.awsrequest import AWSResponse
 from botocore.exceptions import ConnectionClosedError
 
+from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, GateError
+from driftwarden.fleet.deployment import Deployment
+from driftwarden.fleet.region_search import CloudFormationStack
 from driftwarden.remediation.approval.client import ApprovalClient, GateResources
 
 MACHINES = {
@@ -111,14 +114,17 @@ def test_failure_without_cause_reports_status(make_client: Callable[[FakeService
 @pytest.mark.parametrize(
     ("outputs", "message"),
     [
-        ([], "has no approval gate"),
-        ([{"OutputKey": "ReportsBucket", "OutputValue": "r"}], "RevertStateMachineArn"),
+        ({}, "has no approval gate"),
+        ({"ReportsBucket": "r"}, "RevertStateMachineArn"),
     ],
 )
-def test_deployment_without_gate_is_an_error(outputs: Any, message: str) -> None:
-    stack = {"Stacks": [{"Outputs": outputs}]}
-    service = type("CloudFormation", (), {"describe_stacks": lambda self, **_: stack})()
-    clients: Any = SimpleNamespace(retrying_client=lambda name: service, caller_arn=CALLER)
+def test_deployment_without_gate_is_an_error(
+    outputs: Any, message: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    main = CloudFormationStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
+    clients = Clients()
+    found = Deployment(clients=clients, main=main)
+    monkeypatch.setattr("driftwarden.remediation.approval.client.find_deployment", lambda *_: found)
     with pytest.raises(ConfigurationError, match=message):
         ApprovalClient.from_deployment(clients, "Driftwarden")
 

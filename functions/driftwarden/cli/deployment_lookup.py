@@ -1,0 +1,57 @@
+"""The one lookup of the deployment that the steps of a command share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
+
+if TYPE_CHECKING:
+    from driftwarden.fleet.deployment import Deployment
+
+
+@dataclass(frozen=True, slots=True)
+class DeploymentLookup:
+    """Calls `find_deployment` once for each name.
+
+    Attributes:
+        accounts: The accounts to search, in order. With `--role-arn`, the role may be in a member account
+            and the deployment in the caller's own.
+    """
+
+    accounts: Sequence[Clients]
+    notify: Callable[[str], None]
+    trusts_absence: bool = False
+    _results: dict[str, Deployment | ConfigurationError] = field(default_factory=dict)
+
+    def find(self, name: str) -> Deployment:
+        """Return the deployment. Raises like `find_deployment`."""
+        if name not in self._results:
+            self._results[name] = self._search(name)
+        if isinstance(result := self._results[name], ConfigurationError):
+            raise result
+        return result
+
+    def is_known(self, name: str) -> bool:
+        """Return whether the deployment is known to exist, even if it cannot be described."""
+        try:
+            return bool(self.find(name))
+        except ConfigurationError as error:
+            return isinstance(error, DeploymentUnavailable)
+
+    def _search(self, name: str) -> Deployment | ConfigurationError:
+        # Imported lazily: it is slow to load, and a plain scan of a cdkd stack does not need it.
+        from driftwarden.fleet.deployment import find_deployment
+
+        errors = []
+        for clients in self.accounts:
+            try:
+                return find_deployment(clients, name, self.notify, trusts_absence=self.trusts_absence)
+            except DeploymentUnavailable as error:
+                return error
+            except ConfigurationError as error:
+                errors.append(error)
+        return next((error for error in errors if not isinstance(error, DeploymentNotFound)), errors[-1])

@@ -1,0 +1,138 @@
+"""Searches the regions of an account for the main stack of a deployment."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+from driftwarden.aws.clients import MAX_CONNECTIONS, Clients
+from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, format_aws_error, get_error_code
+from driftwarden.aws.regions import list_enabled_regions
+from driftwarden.core.deployment_outputs import (
+    CONTROL_OUTPUT,
+    REPORTS_OUTPUT,
+    TEMPLATE_PARAMETERS,
+    is_standalone_stack,
+)
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
+from driftwarden.fleet.region_cache import NO_REGION, RegionCache
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.state.cloudformation.api import is_missing_stack
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CloudFormationStack:
+    """The relevant fields of a DescribeStacks entry."""
+
+    name: str
+    status: str
+    description: str
+    outputs: Mapping[str, str]
+    parameters: frozenset[str] = frozenset()
+
+    @property
+    def has_buckets(self) -> bool:
+        """Whether it is the main stack of a deployment whose creation has finished."""
+        return REPORTS_OUTPUT in self.outputs or CONTROL_OUTPUT in self.outputs
+
+    @property
+    def is_template(self) -> bool:
+        """Whether it was created from the single template."""
+        return self.is_standalone and TEMPLATE_PARAMETERS["revert"] in self.parameters
+
+    @property
+    def is_standalone(self) -> bool:
+        """Whether `make deploy` created it, as opposed to a user's CDK app that embeds the constructs."""
+        return is_standalone_stack(self.description, self.outputs)
+
+
+class RegionSearch:
+    """One search for the main stack of a deployment."""
+
+    def __init__(self, clients: Clients, name: str) -> None:
+        self._clients, self._name = clients, name
+        self._cache = RegionCache(clients.account_id, name)
+        self._stacks: dict[str, CloudFormationStack] = {}
+        self._errors: dict[str, Exception] = {}
+
+    def run(self, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
+        """Return the region and the stack. For the argument and the errors, see `find_deployment`."""
+        clients, name, cached = self._clients, self._name, self._cache.load()
+        known = {cached} & {clients.region, *clients.list_known_regions("cloudformation")}
+        first = {clients.region, *known}
+        self._search(first, clients.retrying_client)
+        if error := self._errors.get(cached):
+            raise DeploymentUnavailable(
+                f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
+                f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {self._cache.path}."
+            )
+        is_absent = trusts_absence and cached == NO_REGION and not self._stacks
+        if not is_absent and cached not in self._list_complete():
+            self._search(set(list_enabled_regions(clients, fails_fast=True)) - first, clients.probe_client)
+            if not self._stacks and clients.region not in self._errors:
+                self._cache.store(NO_REGION)
+        # A failed creation in one region must not hide the deployment in another.
+        regions = self._list_complete() or sorted(self._stacks)
+        if not regions:
+            raise self._build_not_found_error()
+        if len(regions) > 1:
+            self._cache.store("")  # Otherwise, a run in a third region would see only the remembered one.
+            raise DeploymentUnavailable(
+                f"There is a deployment {name} in each of {', '.join(regions)}. One that you did not create "
+                f"can hide drift. Delete it, or select one with --deployment {name}@REGION."
+            )
+        if regions[0] != cached:
+            self._cache.store(regions[0])
+        return regions[0], self._stacks[regions[0]]
+
+    def _list_complete(self) -> list[str]:
+        return sorted(region for region, stack in self._stacks.items() if stack.has_buckets)
+
+    def _search(self, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> None:
+        def describe(region: str) -> None:
+            try:
+                stack = describe_stack(get_client("cloudformation", region), self._name)
+            except AWS_ERRORS as error:
+                self._errors[region] = error
+                return
+            if stack and (stack.has_buckets or stack.is_standalone):
+                self._stacks[region] = stack
+
+        with ThreadPoolExecutor(MAX_CONNECTIONS) as pool:
+            list(pool.map(describe, regions))
+
+    def _build_not_found_error(self) -> ConfigurationError:
+        region, errors = self._clients.region, self._errors
+        if region in errors:
+            return ConfigurationError(
+                f"Could not describe the stack {self._name} in {region} "
+                f"({format_aws_error(errors[region])}). Allow the caller cloudformation:DescribeStacks."
+            )
+        failed = sorted(r for r in errors if get_error_code(errors[r]) not in NO_REGION_ACCESS_CODES)
+        return DeploymentNotFound(
+            f"There is no deployment {self._name} in account {self._clients.account_id}"
+            f"{', in the regions that you can access' if errors else ''}. "
+            + (f"The search failed in {', '.join(failed)}. " if failed else "")
+            + "Check the account and --deployment."
+        )
+
+
+def describe_stack(client: Any, name: str) -> CloudFormationStack | None:
+    """Return a stack, or None if it does not exist. Raises botocore's errors."""
+    try:
+        stack = client.describe_stacks(StackName=name)["Stacks"][0]
+    except AWS_ERRORS as error:
+        if is_missing_stack(error):
+            return None
+        raise
+    if stack["StackStatus"] == "DELETE_COMPLETE":
+        return None
+    return CloudFormationStack(
+        name=stack["StackName"],
+        status=stack["StackStatus"],
+        description=stack.get("Description", ""),
+        outputs={output["OutputKey"]: output["OutputValue"] for output in stack.get("Outputs", [])},
+        parameters=frozenset(parameter["ParameterKey"] for parameter in stack.get("Parameters", [])),
+    )
