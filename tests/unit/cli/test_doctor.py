@@ -202,7 +202,7 @@ def test_shows_the_age_of_the_schemas(
 
 def test_reports_bad_credentials_and_a_missing_deployment(run: CliRunner) -> None:
     assert list(get_fixes(run, "--profile", "missing")) == ["credentials"]
-    assert "make deploy" in get_fixes(run)["deployment"]
+    assert "--deployment" in get_fixes(run)["deployment"]
 
 
 def test_reports_missing_state_and_continues_after_a_missing_bucket(run: CliRunner) -> None:
@@ -261,7 +261,7 @@ def test_stacks_with_similar_names_are_not_part_of_the_deployment() -> None:
 
 def test_aws_region_selects_the_region(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_REGION", "eu-west-1")
-    assert "no deployment Driftwarden in eu-west-1" in run("doctor").out
+    assert "region eu-west-1" in run("doctor").out
 
 
 def test_scan_lists_the_available_names(run: CliRunner) -> None:
