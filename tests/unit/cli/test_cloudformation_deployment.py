@@ -60,7 +60,8 @@ def test_doctor_checks_stacks_instead_of_a_bucket(
         state_prefix="cdkd",
         event={},
     )
-    cloudformation.deploy("Driftwarden", {}, outputs={"StackScanTarget1": target.model_dump_json()})
+    outputs = {"ReportsBucket": "reports", "StackScanTarget1": target.model_dump_json()}
+    cloudformation.deploy("Driftwarden", {}, outputs=outputs)
     checks = {check["check"]: check["status"] for check in run("doctor", "--json").reports["checks"]}
     assert checks["CloudFormation stacks"] == status
     assert "state bucket" not in checks
