@@ -31,7 +31,7 @@ export PYTHONDONTWRITEBYTECODE :=
 TEST_PATHS = $(filter tests/%,$(ARGS))
 NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
 
-.PHONY: help setup demo smoke test test-slow test-all check lint types style dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo smoke test test-slow test-all check lint types style template dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
@@ -41,6 +41,7 @@ help:
 	@echo 'make test-slow run the other tests; make test-all runs both parts'
 	@echo 'make check     run lint, type checks and the related tests for changed files'
 	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
+	@echo 'make template  write the CloudFormation template and its two archives to dist/cloudformation/'
 	@echo 'make dist      build and check the wheel and source distribution in dist/, and the template in dist/cloudformation/'
 	@echo 'make bench     run the benchmarks'
 	@echo 'make synth     synthesize the CloudFormation templates into infra/cdk.out'
@@ -114,6 +115,10 @@ style: .venv/.stamp
 	@$(PY) -m ruff format --check .
 	@.venv/bin/lint-imports --no-cache
 	@$(PY) -m scripts.check_generated
+
+template: .venv/.stamp
+	@echo 'Loading the CDK ...'
+	@$(PY) -m infra.template.build dist/cloudformation
 
 dist: .venv/.stamp
 	@$(PY) -m scripts.dist

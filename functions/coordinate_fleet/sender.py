@@ -18,7 +18,7 @@ from driftwarden.notifications.alert.message import Alert, AlertContext, build_a
 from driftwarden.notifications.causes import Update, list_updates, select_changes
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.sinks.chat import build_chat_message, build_fleet_message
-from driftwarden.notifications.sinks.sns import publish_text, publish_to_owner
+from driftwarden.notifications.sinks.sns import publish_to_chat, publish_to_owner
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.alert_policy import (
     AlertableChanges,
@@ -107,8 +107,7 @@ class MessageSender:
             alert = alert or build_grouped_alert(message, self._context)
             if topic := self._event.connections.get("chatTopicArn"):
                 with self._collect_errors():
-                    publish_text(clients, topic, format_for_chat(alert))
-                    reached_chat = True
+                    reached_chat = publish_to_chat(clients, topic, format_for_chat(alert))
             # Otherwise every run would repeat the alert in chat.
             with suppress(*([NoSubscriber] if reached_chat else [])):
                 topics = environment.owner_topics if message.owner else ""

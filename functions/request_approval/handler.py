@@ -12,7 +12,7 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
 )
 from driftwarden.notifications.sinks.chat import build_request_message
-from driftwarden.notifications.sinks.sns import publish_notification, publish_text
+from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.event_log import log_request
 from driftwarden.remediation.approval.execution_verifier import (
@@ -251,7 +251,7 @@ def _publish_request(environment: GateEnvironment, notification: Alert, plan: Pl
     _publish(environment, notification)
     try:
         if topic := environment.get_chat_topic(plan.stack_id):
-            publish_text(environment.clients, topic, build_request_message(notification, plan.stack_id))
+            publish_to_chat(environment.clients, topic, build_request_message(notification, plan.stack_id))
     except (GateError, PublishError):
         # A retry would notify the approvers twice.
         logger.exception("Failed to send the request to chat")

@@ -48,9 +48,9 @@ READ_JUSTIFICATIONS: Final = {
 READ_POLICY_NAME: Final = "ReadAllTypes"
 """Start of the logical ids of the default read policies."""
 
-_S3_EXPRESS_SESSION: Final = "s3express:CreateSession"
-_PARAMETER_CONTEXT: Final = "kms:EncryptionContext:PARAMETER_ARN"
-_SECRET_SUFFIX: Final = "-??????"  # noqa: S105 - matches the random suffix of a secret's ARN
+S3_EXPRESS_SESSION: Final = "s3express:CreateSession"
+PARAMETER_CONTEXT: Final = "kms:EncryptionContext:PARAMETER_ARN"
+SECRET_SUFFIX: Final = "-??????"  # noqa: S105 - matches the random suffix of a secret's ARN
 
 _SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
     {
@@ -142,7 +142,7 @@ def _allow_directory_bucket_reads() -> iam.PolicyStatement:
     """Allow the session that HeadBucket needs on a directory bucket. It can read objects, so it is opt-in."""
     return iam.PolicyStatement(
         sid="ReadDirectoryBuckets",
-        actions=[_S3_EXPRESS_SESSION],
+        actions=[S3_EXPRESS_SESSION],
         resources=["*"],
         conditions={"StringEquals": {"s3express:SessionMode": "ReadOnly"}},
     )
@@ -153,12 +153,12 @@ def allow_configured_reads(
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements for `extra_read_actions`, `secrets` and `secret_kms_key_arns`."""
     extra = {action for grant in grants for action in grant.extra_read_actions}
-    if _S3_EXPRESS_SESSION in extra:
+    if S3_EXPRESS_SESSION in extra:
         yield _allow_directory_bucket_reads()
-    if actions := extra - {_S3_EXPRESS_SESSION}:
+    if actions := extra - {S3_EXPRESS_SESSION}:
         yield _allow_reads("ReadWithExtraActions", actions, regions)
     if secrets := _list_secret_arns(grants, "secretsmanager"):
-        completed = [arn + _SECRET_SUFFIX for arn in secrets if not arn.endswith((_SECRET_SUFFIX, "*"))]
+        completed = [arn + SECRET_SUFFIX for arn in secrets if not arn.endswith((SECRET_SUFFIX, "*"))]
         yield iam.PolicyStatement(
             sid="ReadNamedSecrets", actions=[GET_SECRET, LIST_VERSIONS], resources=secrets + completed
         )
@@ -182,9 +182,9 @@ def deny_parameter_decryption(grants: Sequence[ReadGrants]) -> iam.PolicyStateme
 
     Not granting `kms:Decrypt` is not enough: the policy of the `aws/ssm` key admits the whole account.
     """
-    conditions: dict[str, object] = {"Null": {_PARAMETER_CONTEXT: "false"}}
+    conditions: dict[str, object] = {"Null": {PARAMETER_CONTEXT: "false"}}
     if parameters := _list_secret_arns(grants, "ssm"):
-        conditions["StringNotLike"] = {_PARAMETER_CONTEXT: parameters}
+        conditions["StringNotLike"] = {PARAMETER_CONTEXT: parameters}
     return iam.PolicyStatement(
         sid="DenySecureStrings",
         effect=iam.Effect.DENY,
@@ -204,7 +204,7 @@ def list_default_actions() -> frozenset[str]:
 def _list_required_actions(types: Collection[str]) -> set[str]:
     """Include the read handlers of all types, because cdkd can provision any type through Cloud Control."""
     handler_actions = (action for name in types for action in list_handler_read_actions(name))
-    return {*list_read_actions(types), *handler_actions, CLOUD_CONTROL_READ} - {_S3_EXPRESS_SESSION}
+    return {*list_read_actions(types), *handler_actions, CLOUD_CONTROL_READ} - {S3_EXPRESS_SESSION}
 
 
 def _allow_reads(sid: str, actions: Iterable[str], regions: Iterable[str] = ()) -> iam.PolicyStatement:
@@ -227,7 +227,7 @@ def _allow_own_parameters(watched: WatchedStack) -> Iterator[iam.PolicyStatement
 def suppress_secret_patterns(role: iam.Role, grants: Sequence[ReadGrants]) -> None:
     """Suppress the cdk-nag findings for the patterns in `secrets`."""
     patterns = sorted({arn for grant in grants for arn in grant.secrets if "*" in arn})
-    completed = (arn + _SECRET_SUFFIX for arn in patterns)
+    completed = (arn + SECRET_SUFFIX for arn in patterns)
     suppress_wildcard_arns(role, "The pattern is configured in `secrets`.", *patterns, *completed)
 
 

@@ -18,7 +18,7 @@ class EncryptionKey(Construct):
             "Key",
             description="Driftwarden: reports, alerts, failed events and logs",
             enable_key_rotation=True,
-            removal_policy=cdk.RemovalPolicy.RETAIN,
+            removal_policy=cdk.RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
         )
         self._allow_logs()
         self._allow_alarms()

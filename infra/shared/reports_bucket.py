@@ -67,7 +67,7 @@ class ReportStorage(Construct):
             block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
             object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
             server_access_logs_bucket=self.access_logs,
-            removal_policy=cdk.RemovalPolicy.RETAIN,
+            removal_policy=cdk.RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
         )
         self.bucket = create_bucket(
             "Bucket",
@@ -112,7 +112,7 @@ class ReportStorage(Construct):
                 s3.LifecycleRule(id="age", expiration=cdk.Duration.days(retention_days)),
                 *_build_version_rules(_NONCURRENT_VERSION_DAYS),
             ],
-            removal_policy=cdk.RemovalPolicy.RETAIN,
+            removal_policy=cdk.RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
         )
         suppress_findings(
             logs,

@@ -1,1 +1,1 @@
-"""The single CloudFormation template, which deploys without the CDK. `make dist` builds it."""
+"""The single CloudFormation template, which deploys without the CDK. `make template` builds it."""

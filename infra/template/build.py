@@ -1,18 +1,21 @@
-"""Write the single template and its code archives."""
+"""Write the single template and its code archives. `make template` runs this module with the folder."""
 
 from __future__ import annotations
 
 import json
 import shutil
+import sys
 import tempfile
 from pathlib import Path
 from typing import Any, Final
 
 import aws_cdk as cdk
+import click
 from cdk_nag import AwsSolutionsChecks
 
 from infra.assets.bundling import LAMBDA_TARGET, BuildTarget, DependencyBundler, SourceBundler
 from infra.stacks.quotas import check_quotas
+from infra.template.grants import bind_grants
 from infra.template.merge import merge_templates
 from infra.template.stack import REVERTS_PARAMETER, TemplateStack
 
@@ -23,18 +26,20 @@ DEPENDENCIES_ARCHIVE: Final = "dependencies.zip"
 
 
 def write_template(folder: Path, target: BuildTarget = LAMBDA_TARGET) -> None:
-    """Write the template and the two archives that it refers to by relative path.
+    """Write the template and the two archives that it refers to by relative path. Prints each step.
 
     Raises:
         ConfigurationError: The template exceeds an AWS quota.
     """
     folder.mkdir(parents=True, exist_ok=True)
+    click.echo(f"Writing {folder / TEMPLATE_FILE} ...")
     (folder / TEMPLATE_FILE).write_text(json.dumps(build_template(target), indent=1) + "\n", encoding="utf-8")
     check_quotas(folder)
     for name, write_bundle in (
         (FUNCTIONS_ARCHIVE, SourceBundler(target).try_bundle),
         (DEPENDENCIES_ARCHIVE, DependencyBundler(target).try_bundle),
     ):
+        click.echo(f"Writing {folder / name} ...")
         with tempfile.TemporaryDirectory() as bundle:
             write_bundle(bundle)
             shutil.make_archive(str(folder / Path(name).stem), "zip", bundle)
@@ -73,4 +78,9 @@ def _synthesize(target: BuildTarget, *, revert: bool) -> dict[str, Any]:
             resource["Properties"]["Code"] = FUNCTIONS_ARCHIVE
         elif resource["Type"] == "AWS::Lambda::LayerVersion" and name.startswith("Dependencies"):
             resource["Properties"]["Content"] = DEPENDENCIES_ARCHIVE
+    bind_grants(template)
     return template
+
+
+if __name__ == "__main__":
+    write_template(Path(sys.argv[1]))

@@ -11,7 +11,7 @@ from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
+from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT, TEMPLATE_PARAMETERS
 from driftwarden.core.model import SourceKind
 from driftwarden.version import __version__
 from infra.assets.bundling import LOCAL_TARGET, BuildTarget
@@ -21,12 +21,11 @@ from infra.iam.names import KEPT_CHARS
 from infra.library import ApprovalGate, DriftScanner, FleetScanner
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction
+from infra.template.grants import SAMPLE_GRANTS, add_grant_parameters
 
 FLEET: Final = "all"
-REVERTS_PARAMETER: Final = "AllowReverts"
+REVERTS_PARAMETER: Final = TEMPLATE_PARAMETERS["revert"]
 _WITH_CDKD: Final = "yes-with-cdkd"
-_CODE_BUCKET_PREFIX: Final = "driftwarden-code-"
-"""The guide uploads the archives to this bucket. The fleet reads them to compare its own stack's code."""
 
 T = TypeVar("T")
 
@@ -43,14 +42,14 @@ class TemplateStack(cdk.Stack):
             description=f"Driftwarden: drift scanner for all stacks of this account, version {__version__}",
             synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
         )
-        email, regions = self._add_parameters()
+        email, regions, heartbeat_url = self._add_parameters()
+        add_grant_parameters(self)
         # The emulator's CloudTrail does not record who started an execution.
         settings = DeploymentDefaults(four_eyes=target != LOCAL_TARGET)
-        fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert)
+        fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert, chat=True, **SAMPLE_GRANTS)
         # Tokens do not have the formats that these settings require, so they bypass validation.
-        settings = settings.model_copy(update={"alert_subscriptions": [email]})
-        fleet = fleet.model_copy(
-            update={"asset_buckets": [f"{_CODE_BUCKET_PREFIX}{self.account}-{self.region}"]}
+        settings = settings.model_copy(
+            update={"alert_subscriptions": [email], "heartbeat_url": heartbeat_url}
         )
         if revert:
             fleet = fleet.model_copy(update={"revert_sources": self._build_revert_sources()})
@@ -74,18 +73,18 @@ class TemplateStack(cdk.Stack):
         """For the constructs, the name that the user chooses at deployment. Synthesis needs a literal."""
         return DEFAULT_DEPLOYMENT if self._is_constructed else cdk.Aws.STACK_NAME
 
-    def _add_parameters(self) -> tuple[str, str]:
-        """Add the three parameters, and return the tokens of the email address and the regions."""
+    def _add_parameters(self) -> tuple[str, str, str]:
+        """Add the main parameters, and return the tokens of the email address, regions and heartbeat URL."""
         email = cdk.CfnParameter(
             self,
-            "Email",
+            TEMPLATE_PARAMETERS["alert_subscriptions"],
             description="Receives alerts, alarms and approval requests. Confirm each subscription.",
             allowed_pattern=r"[^@\s:/]+@[^@\s]+",
             constraint_description="must be an email address",
         )
         regions = cdk.CfnParameter(
             self,
-            "Regions",
+            TEMPLATE_PARAMETERS["regions"],
             description="Regions to scan, such as eu-west-1,us-*. The default is all enabled regions.",
             default="*",
             allowed_pattern="[a-z0-9*-]+(,[a-z0-9*-]+)*",
@@ -101,7 +100,16 @@ class TemplateStack(cdk.Stack):
             allowed_values=["yes", _WITH_CDKD, "no"],
             default="no",
         )
-        return email.value_as_string, regions.value_as_string
+        # Without NoEcho, which would keep the fleet from comparing the values that contain the URL.
+        heartbeat = cdk.CfnParameter(
+            self,
+            TEMPLATE_PARAMETERS["heartbeat_url"],
+            description="Optional: the URL of a dead man's switch. It gets a request after each hourly run.",
+            default="",
+            allowed_pattern=r"(https://[!#-\[\]-~]{1,500})?",
+            constraint_description="must be an HTTPS URL",
+        )
+        return email.value_as_string, regions.value_as_string, heartbeat.value_as_string
 
     def _build_revert_sources(self) -> list[str]:
         """Return `revert_sources`. A token cannot change a list's length, so it repeats the first item."""

@@ -10,6 +10,7 @@ import pytest
 
 from infra.assets.bundling import LOCAL_TARGET
 from infra.template.build import TEMPLATE_FILE, write_template
+from infra.template.grants import CODE_BUCKET_PREFIX
 from tests.e2e.assembly import create_stack
 from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Deployment
@@ -19,7 +20,7 @@ from tests.e2e.gate import GateDriver
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 STACK: Final = "drift-check"
-BUCKET: Final = f"driftwarden-code-{ACCOUNT}-{REGION}"
+BUCKET: Final = f"{CODE_BUCKET_PREFIX}{REGION}-0123456789abcdef01234567"
 BILLING: Final = (
     "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
 )

@@ -97,6 +97,15 @@ def test_a_chat_channel_counts_as_a_subscriber(
     assert bool(second["problems"]) != has_channel
 
 
+def test_a_chat_topic_without_a_channel_is_no_problem(
+    harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stub_scan(DRIFTED)
+    monkeypatch.setenv("CHAT_TOPIC_ARN", boto3.client("sns").create_topic(Name="chat")["TopicArn"])
+    assert harness.invoke(event)["problems"] == []
+    assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1, 0)
+
+
 def test_only_a_completed_scheduled_scan_sends_a_heartbeat(
     harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, heartbeats: Mock
 ) -> None:

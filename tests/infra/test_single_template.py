@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
 
+from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
+from driftwarden.state.template.inputs import StackInputs
+from driftwarden.state.template.parser import parse_template
+from driftwarden.state.template.resolver import TemplateResolver
 from infra.assets.bundling import LAMBDA_TARGET
+from infra.stacks.quotas import MAX_INLINE_POLICY_CHARS
 from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, REVERTS_CONDITION, build_template
 from infra.template.merge import merge_templates
+from tests.infra.simulator import ACCOUNT, ALLOWED, EXPLICITLY_DENIED, REGION, Request, simulate
 from tests.infra.templates import to_list
 
 
@@ -30,8 +37,9 @@ class TestTemplate:
         matches = lint(json.dumps(template), config=ManualArgs(regions=["us-east-1"]))
         assert [f"{match.rule.id} {match.message}" for match in matches] == []
 
-    def test_needs_only_three_parameters_and_its_archives(self, template: dict[str, Any]) -> None:
-        assert list(template["Parameters"]) == ["Email", "Regions", "AllowReverts"]
+    def test_needs_only_an_email_address_and_its_archives(self, template: dict[str, Any]) -> None:
+        assert list(template["Parameters"]) == list(TEMPLATE_PARAMETERS.values())
+        assert [name for name, item in template["Parameters"].items() if "Default" not in item] == ["Email"]
         assert "Rules" not in template
         code = find_resources(template, "AWS::Lambda::Function", "AWS::Lambda::LayerVersion")
         paths = {json.dumps(item["Properties"].get("Code") or item["Properties"]["Content"]) for item in code}
@@ -82,6 +90,115 @@ class TestTemplate:
             for key, resource in template["Resources"].items()
             if resource["Type"] == "AWS::StepFunctions::StateMachine"
         }
+
+
+SECRET = f"arn:aws:secretsmanager:{REGION}:{ACCOUNT}:secret:"
+PARAMETER = f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/"
+KEY = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/"
+GRANTS = {
+    "CodeBuckets": "shop-code,billing-code",
+    "Secrets": f"{SECRET}shop,{PARAMETER}shop/*,{SECRET}billing",
+    "SecretKeys": f"{KEY}a,{KEY}b",
+    "ExtraReadActions": "cognito-idp:AdminGetUser,s3express:CreateSession",
+}
+
+
+def resolve_reader_statements(template: dict[str, Any], parameters: dict[str, str]) -> list[list[Any]]:
+    """Return the inline statements of the fleet's and the gate's reader roles, as CloudFormation would."""
+    defaults = {name: item.get("Default", "") for name, item in template["Parameters"].items()}
+    inputs = StackInputs(
+        stack_id=f"arn:aws:cloudformation:{REGION}:{ACCOUNT}:stack/Driftwarden/1",
+        physical_ids={name: name for name in template["Resources"]},
+        parameters=defaults | {"AllowReverts": "yes"} | parameters,
+    )
+    resolver = TemplateResolver(parse_template(json.dumps(template)), inputs)
+    names = [name for name in template["Resources"] if "ReaderDefaultPolicy" in name]
+    assert len(names) == 2
+    return [resolver.resolve_resource(name).properties["PolicyDocument"]["Statement"] for name in names]
+
+
+def decrypt(key: str, parameter: str = "") -> Request:
+    context = {"kms:EncryptionContext:PARAMETER_ARN": PARAMETER + parameter} if parameter else {}
+    return Request("kms:Decrypt", KEY + key, context=context | {"kms:ViaService": "ssm.amazonaws.com"})
+
+
+def read_object(bucket: str, owner: str = ACCOUNT) -> Request:
+    return Request("s3:GetObject", f"arn:aws:s3:::{bucket}/code", context={"s3:ResourceAccount": owner})
+
+
+def create_session(mode: str) -> Request:
+    bucket = f"arn:aws:s3express:{REGION}:{ACCOUNT}:bucket/fast"
+    return Request("s3express:CreateSession", bucket, context={"s3express:SessionMode": mode})
+
+
+@pytest.mark.slow
+class TestGrants:
+    @pytest.mark.parametrize("parameters", [{}, GRANTS], ids=["empty", "set"])
+    def test_readers_get_exactly_what_the_parameters_name(
+        self, template: dict[str, Any], parameters: dict[str, str]
+    ) -> None:
+        named = [
+            *map(read_object, ("shop-code", "billing-code")),
+            *(
+                Request("secretsmanager:GetSecretValue", f"{SECRET}{name}-Ab12Cd")
+                for name in ("shop", "billing")
+            ),
+            decrypt("a"),
+            decrypt("b"),
+            Request("cognito-idp:AdminGetUser", f"arn:aws:cognito-idp:{REGION}:{ACCOUNT}:userpool/users"),
+            create_session("ReadOnly"),
+        ]
+        others = [
+            read_object("shop-code-old"),
+            read_object("driftwarden-code-1", owner="444455556666"),
+            Request("secretsmanager:GetSecretValue", f"{SECRET}shop-admin-Ab12Cd"),
+            decrypt("c"),
+            create_session("ReadWrite"),
+        ]
+        requests = [read_object("driftwarden-code-1"), *named, *others]
+        for statements in resolve_reader_statements(template, parameters):
+            allowed = [decision == ALLOWED for decision in simulate(statements, requests, ACCOUNT)]
+            assert allowed == [True, *[bool(parameters)] * len(named), *[False] * len(others)]
+
+    @pytest.mark.parametrize("parameters", [{}, GRANTS], ids=["empty", "set"])
+    def test_only_named_secure_strings_are_exempt_from_the_denial(
+        self, template: dict[str, Any], parameters: dict[str, str]
+    ) -> None:
+        requests = [decrypt("default", name) for name in ("shop/password", "billing/password")]
+        for statements in resolve_reader_statements(template, parameters):
+            denied = [decision == EXPLICITLY_DENIED for decision in simulate(statements, requests, ACCOUNT)]
+            assert denied == [not parameters, True]
+
+    @pytest.mark.parametrize("name", ["", *GRANTS])
+    def test_empty_parameter_leaves_no_empty_value(self, template: dict[str, Any], name: str) -> None:
+        text = json.dumps(resolve_reader_statements(template, {name: GRANTS[name]} if name else {}))
+        assert not re.search(r'""|\[\]|:::/|"-\?', text)
+
+    def test_ten_secrets_fit_into_the_inline_policy(self, template: dict[str, Any]) -> None:
+        secrets = ",".join(f"{SECRET}production/shop/database-{number}" for number in range(10))
+        for statements in resolve_reader_statements(template, GRANTS | {"Secrets": secrets}):
+            assert len(json.dumps(statements, separators=(",", ":"))) < MAX_INLINE_POLICY_CHARS
+
+    @pytest.mark.parametrize(
+        ("name", "value"),
+        [
+            ("CodeBuckets", "*"),
+            ("CodeBuckets", "shop-code,"),
+            ("Secrets", f"{SECRET}*"),
+            ("SecretKeys", f"{KEY}a, {KEY}b"),
+            ("ExtraReadActions", "s3:PutObject"),
+            ("ExtraReadActions", "glue:GetDatabase,secretsmanager:Getsecretvalue"),
+        ],
+    )
+    def test_parameters_refuse_what_the_settings_refuse(
+        self, template: dict[str, Any], name: str, value: str
+    ) -> None:
+        pattern = template["Parameters"][name]["AllowedPattern"]
+        assert [bool(re.fullmatch(pattern, text)) for text in ("", GRANTS[name], value)] == [
+            True,
+            True,
+            False,
+        ]
 
 
 def build_variant(**resources: Any) -> dict[str, Any]:

@@ -80,7 +80,7 @@ def test_reports_bucket_is_hardened_and_retained(example: SynthesizedApp) -> Non
     assert {"reports", "replaced-reports", "replaced-latest", "replaced-running", "remains"} <= ids
     for resource in example.resources.values():
         if resource["Type"] in ("AWS::S3::Bucket", "AWS::KMS::Key"):
-            assert resource["DeletionPolicy"] == "Retain"
+            assert resource["DeletionPolicy"] == "RetainExceptOnCreate"
 
 
 def test_old_versions_and_delete_markers_expire_in_every_bucket(example: SynthesizedApp) -> None:

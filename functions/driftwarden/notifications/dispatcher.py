@@ -18,7 +18,7 @@ from driftwarden.notifications.failure_alert import (
 )
 from driftwarden.notifications.sinks.base import DeliveryResult, Sink, send_updates
 from driftwarden.notifications.sinks.chat import build_chat_message
-from driftwarden.notifications.sinks.sns import publish_alert, publish_text
+from driftwarden.notifications.sinks.sns import publish_alert, publish_to_chat
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.history.model import FindingHistory
@@ -32,17 +32,16 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DispatchResult:
-    """Delivery results by sink name, the last alert time of each failing sink, and redacted errors."""
+    """Delivery results by sink name, the last alert time of each failing sink, and redacted errors.
+
+    `reached_chat` is whether the alert was published to a chat topic that has a subscriber.
+    """
 
     results: Mapping[str, DeliveryResult] = field(default_factory=dict)
     failing_sinks: Mapping[str, str] = field(default_factory=dict)
     problems: tuple[str, ...] = ()
     notices: tuple[Notice, ...] = ()
-
-    @property
-    def reached_chat(self) -> bool:
-        """Whether the alert was published to a chat topic that has a subscriber."""
-        return CHAT in self.results and not self.results[CHAT].problem
+    reached_chat: bool = False
 
     def apply_to(self, history: FindingHistory) -> FindingHistory:
         """Return a copy of the history that records these deliveries and failures."""
@@ -99,8 +98,9 @@ class SinkDispatcher:
             for sink in self.sinks
             if (result := send_updates(sink, history, document, deferred_keys=deferred_keys, report=report))
         }
+        reached_chat = False
         if self.chat_topic and alert:
-            results[CHAT] = self._post_to_chat(self.chat_topic, alert)
+            results[CHAT], reached_chat = self._post_to_chat(self.chat_topic, alert)
         if not results:
             return DispatchResult()
         redact = self.redactor.sanitize_text
@@ -119,12 +119,15 @@ class SinkDispatcher:
             log.error("%s", problem)
         failing_sinks = update_failing_sinks(history.failing_sinks, results, alerted, document.finished_at)
         return DispatchResult(
-            results=results, failing_sinks=failing_sinks, problems=tuple(problems), notices=notices
+            results=results,
+            failing_sinks=failing_sinks,
+            problems=tuple(problems),
+            notices=notices,
+            reached_chat=reached_chat,
         )
 
-    def _post_to_chat(self, topic_arn: str, alert: Alert) -> DeliveryResult:
+    def _post_to_chat(self, topic_arn: str, alert: Alert) -> tuple[DeliveryResult, bool]:
         try:
-            publish_text(self.clients, topic_arn, build_chat_message(alert))
+            return DeliveryResult(), publish_to_chat(self.clients, topic_arn, build_chat_message(alert))
         except DriftwardenError as error:
-            return DeliveryResult(pending_count=1, problem=str(error))
-        return DeliveryResult()
+            return DeliveryResult(pending_count=1, problem=str(error)), False

@@ -183,7 +183,8 @@ class ReportPublisher:
         document = _add_history(document, after).add_notices(changes.notices)
         # Skip the HTML report when no notification will link to it.
         is_linked = document.exit_status or document.findings or after.open_findings or changes.is_alert_due
-        page = FORMATS["html"]([document]) if (is_linked or dispatcher) and not document.error else None
+        has_sinks = dispatcher and dispatcher.sinks
+        page = FORMATS["html"]([document]) if (is_linked or has_sinks) and not document.error else None
         location = self._try(lambda: self._bucket.store(document, page), problems)
         is_due = changes.is_alert_due and mute != "account"
         if is_due and scan.saved:  # A fleet's run can send only what the history has.

@@ -91,10 +91,14 @@ class RuleChangeAnnouncer:
         # Imported lazily: most scans send no alert.
         from driftwarden.notifications.alert.rules import build_rules_alert
         from driftwarden.notifications.sinks.chat import build_text_message
-        from driftwarden.notifications.sinks.sns import publish_alert, publish_text
+        from driftwarden.notifications.sinks.sns import publish_alert, publish_to_chat
 
         alert = build_rules_alert(self.control.ignore_rules_uri, self.stack.source, notices)
         sent: Sequence[Notice] = ()
+
+        def post_to_chat() -> bool:
+            message, topic = build_text_message(alert, "The ignore file has the rest."), self.chat_topic_arn
+            return bool(topic and publish_to_chat(self.clients, topic, message))
 
         def release(record: RuleRecord | None, _: list[Notice]) -> RuleRecord | None:
             if record is None:
@@ -105,14 +109,13 @@ class RuleChangeAnnouncer:
         try:
             try:
                 publish_alert(self.clients, self.topic_arn, alert)
-                sent = notices
             except NoSubscriber:
-                if not self.chat_topic_arn:
+                if not post_to_chat():
                     raise
-            if self.chat_topic_arn:
-                message = build_text_message(alert, "The ignore file has the rest.")
-                publish_text(self.clients, self.chat_topic_arn, message)
                 sent = notices
+            else:
+                sent = notices
+                post_to_chat()
         finally:
             self._update_record(release)
 

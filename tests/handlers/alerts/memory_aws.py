@@ -51,6 +51,7 @@ class MemoryAws:
         function_settings: The function's other settings.
         deleted_queues: The URLs of the queues that no longer exist.
         denied: The keys of the objects that may not be used.
+        empty_topics: The names of the topics without a subscriber.
         reads: The keys of all GetObject requests.
     """
 
@@ -63,6 +64,7 @@ class MemoryAws:
         self.deleted_queues: set[str] = set()
         self.fault = ""
         self.denied: set[str] = set()
+        self.empty_topics: set[str] = set()
         self.security_hub_states: list[str] = []
         self.reads: list[str] = []
 
@@ -71,7 +73,10 @@ class MemoryAws:
         if operation == "BatchImportFindings":
             self.security_hub_states += [finding["RecordState"] for finding in request["Findings"]]
         if operation == "ListSubscriptionsByTopic":
-            return {"Subscriptions": [{"SubscriptionArn": f"{request['TopicArn']}:on-call"}]}
+            is_empty = request["TopicArn"].rpartition(":")[2] in self.empty_topics
+            return {
+                "Subscriptions": [] if is_empty else [{"SubscriptionArn": f"{request['TopicArn']}:on-call"}]
+            }
         if operation == "Publish":
             self.messages.append(json.loads(request["Message"]))
             self.fault = self.fault.removeprefix("late ")

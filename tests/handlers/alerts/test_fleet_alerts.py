@@ -176,6 +176,14 @@ class TestGrouping:
         posted, alert = fleet.run()
         assert (posted["topic"], posted["content"]["title"], len(events)) == ("chat", alert["subject"], 6)
 
+    def test_chat_topic_without_a_channel_is_neither_an_error_nor_a_delivery(self, fleet: Shops) -> None:
+        fleet.fields["connections"] |= {"chatTopicArn": f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"}
+        fleet.account.empty_topics = {"chat", "alerts"}
+        fleet.subscribe(*STACKS)
+        assert fleet.run() == []
+        fleet.account.empty_topics = {"chat"}
+        assert [alert["topic"] for alert in fleet.run() + fleet.run()] == ["alerts"]
+
     def test_failing_integration_is_one_message(self, fleet: Shops) -> None:
         fleet.fields["connections"] |= {"securityHub": True}
         fleet.account.fault = "BatchImportFindings"

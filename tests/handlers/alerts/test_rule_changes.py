@@ -104,6 +104,17 @@ def test_message_goes_to_the_default_topic_and_chat(
     assert "being migrated" in json.loads(chat["Message"])["content"]["description"]
 
 
+def test_message_stays_due_while_neither_topic_has_a_subscriber(
+    stacks: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHAT_TOPIC_ARN", "arn:aws:sns:us-east-1:123456789012:chat")
+    stacks.objects[IGNORE_FILE] = IGNORE_GROUP
+    stacks.empty_topics = {"alerts", "chat"}
+    assert stacks.scan() == []
+    stacks.empty_topics = {"chat"}
+    assert len(stacks.scan() + stacks.scan()) == 1
+
+
 @pytest.mark.parametrize("request_", ["GetObject rules/", "PutObject rules/", "Publish"])
 def test_concurrent_scans_send_one_message(
     stacks: WatchedStack, monkeypatch: pytest.MonkeyPatch, request_: str

@@ -111,16 +111,21 @@ def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
     )
 
 
-def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
-    """Publish one message body to all protocols.
+def publish_to_chat(clients: Clients, topic_arn: str, text: str) -> bool:
+    """Publish one message body to all protocols, and return whether a subscriber is known to receive it.
+
+    A chat topic without a subscriber is not an error, because the single template always creates one.
 
     Raises:
-        NoSubscriber: The topic has no confirmed subscriber, or they could not be listed.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
-    with _require_subscriber(clients, topic_arn):
-        _publish(clients, topic_arn, Message=text)
+    try:
+        with _require_subscriber(clients, topic_arn):
+            _publish(clients, topic_arn, Message=text)
+    except NoSubscriber:
+        return False
+    return True
 
 
 def iter_subscriptions(clients: Clients, topic_arn: str) -> Iterator[Mapping[str, str]]:

@@ -1,0 +1,131 @@
+"""The template's parameters that extend what the reader roles may read.
+
+The constructs need literal lists. They are therefore synthesized with `SAMPLE_GRANTS`, and `bind_grants` puts
+the parameters in place of the samples. The statements of an empty parameter are left out.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Any, Final, get_args
+
+import aws_cdk as cdk
+
+from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
+from driftwarden.core.settings import BucketName
+from driftwarden.secrets.fetch import GET_SECRET
+from infra.config.fields import KeyArn, ReadAction, SecretArn
+from infra.iam.reads import PARAMETER_CONTEXT, S3_EXPRESS_SESSION, SECRET_SUFFIX
+
+CODE_BUCKET_PREFIX: Final = "driftwarden-code-"
+"""The README uploads the archives to such a bucket. The fleet reads them to compare its own stack's code."""
+
+_SAMPLE: Final = "ParameterSample"
+SAMPLE_GRANTS: Final[dict[str, Any]] = {
+    "secrets": [
+        f"arn:aws:secretsmanager:us-east-1:111122223333:secret:{_SAMPLE}",
+        f"arn:aws:ssm:us-east-1:111122223333:parameter/{_SAMPLE}",
+    ],
+    "secret_kms_key_arns": [f"arn:aws:kms:us-east-1:111122223333:key/{_SAMPLE}"],
+    "extra_read_actions": [f"ec2:Get{_SAMPLE}"],
+}
+
+_BUCKETS, _SECRETS, _KEYS, _ACTIONS = (
+    TEMPLATE_PARAMETERS[setting]
+    for setting in ("asset_buckets", "secrets", "secret_kms_key_arns", "extra_read_actions")
+)
+_PARAMETERS: Final[dict[str, tuple[Any, str]]] = {
+    _BUCKETS: (BucketName, "names of further buckets with function code or definitions"),
+    _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that the scanner may read"),
+    _KEYS: (KeyArn, "ARNs of the KMS keys that encrypt those secrets, or Lambda environments"),
+    _ACTIONS: (ReadAction, f"further Describe, List or Get actions, except {GET_SECRET}"),
+}
+_DENY_WRITE_SESSIONS: Final = {
+    "Sid": "DenyDirectoryBucketWrites",
+    "Effect": "Deny",
+    "Action": S3_EXPRESS_SESSION,
+    "Resource": "*",
+    "Condition": {"StringNotEquals": {"s3express:SessionMode": "ReadOnly"}},
+}
+
+
+def add_grant_parameters(stack: cdk.Stack) -> None:
+    """Add a parameter for each grant, and a condition that is true unless it is empty."""
+    for name, (item_type, content) in _PARAMETERS.items():
+        refused = f"(?!(?i:{GET_SECRET})(,|$))" if name == _ACTIONS else ""
+        item = f"{refused}({get_args(item_type)[1].pattern})"
+        parameter = cdk.CfnParameter(
+            stack,
+            name,
+            description=f"Optional, separated by commas: {content}.",
+            default="",
+            allowed_pattern=f"({item}(,{item})*)?",
+            constraint_description=f"must be {content}, separated by commas without spaces",
+        )
+        is_empty = cdk.Fn.condition_equals(parameter.value_as_string, "")
+        cdk.CfnCondition(stack, f"Has{name}", expression=cdk.Fn.condition_not(is_empty))
+
+
+def bind_grants(template: dict[str, Any]) -> None:
+    """Replace the samples in a synthesized template with the parameters.
+
+    Raises:
+        ValueError: A construct used a sample in a place that this function does not know.
+    """
+    (sample_action,) = SAMPLE_GRANTS["extra_read_actions"]
+    for name, resource in template["Resources"].items():
+        properties = resource["Properties"]
+        if document := properties.get("PolicyDocument"):
+            document["Statement"] = [new for old in document["Statement"] for new in _bind_statement(old)]
+        variables = properties.get("Environment", {}).get("Variables", {})
+        for key, value in variables.items():
+            if value == sample_action:
+                variables[key] = {"Fn::Join": [" ", _split({"Ref": _ACTIONS})]}
+        if _SAMPLE in json.dumps(resource):
+            raise ValueError(f"{name} contains a sample instead of a parameter")
+
+
+def _bind_statement(statement: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the statements that replace one of `grant_account_read`."""
+    sid, secrets = statement.get("Sid"), _split({"Ref": _SECRETS})
+    if sid == "ReadAssets":
+        own = {
+            "Sid": "ReadOwnCode",
+            "Resource": {"Fn::Sub": f"arn:${{AWS::Partition}}:s3:::{CODE_BUCKET_PREFIX}*/*"},
+            # Any account can create a bucket with this prefix.
+            "Condition": {"StringEquals": {"s3:ResourceAccount": {"Ref": "AWS::AccountId"}}},
+        }
+        # The delimiter of Fn::Join must be a literal, so it cannot name the partition.
+        named = {"Sid": "ReadCodeBuckets", "Resource": _split(_format_items(_BUCKETS, "arn:*:s3:::", "/*"))}
+        return [statement, statement | own, _if_set(_BUCKETS, statement | named)]
+    if sid == "ReadWithExtraActions":
+        allow = statement | {"Action": _split({"Ref": _ACTIONS})}
+        return [_if_set(_ACTIONS, allow), _if_set(_ACTIONS, _DENY_WRITE_SESSIONS)]
+    if sid == "DenySecureStrings" and (condition := statement["Condition"]).pop("StringNotLike", None):
+        exempting = statement | {"Condition": condition | {"StringNotLike": {PARAMETER_CONTEXT: secrets}}}
+        return [_if_set(_SECRETS, exempting, otherwise=statement)]
+    completed = {"Fn::Join": [",", [{"Ref": _SECRETS}, _format_items(_SECRETS, "", SECRET_SUFFIX)]]}
+    resources = {
+        "ReadNamedSecrets": (_SECRETS, _split(completed)),
+        "ReadNamedSecretsInBatches": (_SECRETS, "*"),
+        "ReadNamedParameters": (_SECRETS, secrets),
+        "DecryptThroughServices": (_KEYS, _split({"Ref": _KEYS})),
+    }
+    if sid not in resources:
+        return [statement]
+    parameter, resource = resources[sid]
+    return [_if_set(parameter, statement | {"Resource": resource})]
+
+
+def _if_set(parameter: str, value: Any, otherwise: Any = None) -> dict[str, Any]:
+    return {"Fn::If": [f"Has{parameter}", value, otherwise or {"Ref": "AWS::NoValue"}]}
+
+
+def _split(text: dict[str, Any]) -> dict[str, Any]:
+    return {"Fn::Split": [",", text]}
+
+
+def _format_items(parameter: str, prefix: str, suffix: str) -> dict[str, Any]:
+    """Return the parameter's text with each item between `prefix` and `suffix`."""
+    items = {"Fn::Join": [f"{suffix},{prefix}", _split({"Ref": parameter})]}
+    return {"Fn::Join": ["", [prefix, items, suffix]]}

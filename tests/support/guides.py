@@ -1,0 +1,16 @@
+"""The shell commands of the documentation."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final
+
+_ROOT: Final = Path(__file__).parents[2]
+
+
+def read_shell_blocks(page: str, heading: str) -> list[str]:
+    """Return the `sh` blocks between a heading and the next one. `page` is relative to the repository."""
+    text = (_ROOT / page).read_text(encoding="utf-8")
+    section = re.split(r"^##+ ", text.split(f"# {heading}\n")[1], flags=re.MULTILINE)[0]
+    return re.findall(r"^```sh\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
