@@ -10,12 +10,15 @@ from itertools import count
 from typing import Any, Final
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.exclusions import load_exclusions
 from coordinate_fleet.listings import collect_listings, load_inventory, resolve_sources
 from coordinate_fleet.notification import build_inventory_notification
 from coordinate_fleet.precedence import Precedence
 from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import (
     FleetMember,
@@ -45,16 +48,20 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     previous, corruption = load_inventory(bucket, name)
     accounts, listings, marks = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, accounts)
-    # A stack that another scanner took over has not been removed.
-    members = [
-        m for m in previous.members if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)
-    ]
+    exclusions = load_exclusions(event, environment, previous)
+    # A stack that another scanner took over has not been removed, and neither has an excluded one.
+    known = (*previous.members, *previous.excluded)
+    is_excluded = group_by(
+        (m for m in known if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)),
+        lambda member: bool(find_exclusion(exclusions, member.stack_id)),
+    )
     changes = refresh_inventory(
-        {source: _omit_skipped(precedence, source, listing) for source, listing in listings.items()},
-        previous.model_copy(update={"members": members}),
+        {source: _omit_skipped(precedence, exclusions, source, found) for source, found in listings.items()},
+        previous.model_copy(update={"members": is_excluded.get(False, [])}),
         accounts,
     )
-    changes = replace(changes, inventory=changes.inventory.model_copy(update={"marks": marks}))
+    update = {"marks": marks, "exclusions": exclusions, "excluded": is_excluded.get(True, [])}
+    changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
     if event.watches_events:
         # Tells the change event function how to scan each stack.
         scans = [_build_scan_event(m, event) | {"allowDestroyed": True} for m in changes.inventory.members]
@@ -81,11 +88,12 @@ def _build_precedence(
     return Precedence(event.listed_stacks, sources, environment.own_reader_arn.split(":")[4])
 
 
-def _omit_skipped(precedence: Precedence, source: StateSource, listing: StackListing) -> StackListing:
+def _omit_skipped(
+    precedence: Precedence, exclusions: Sequence[Exclusion], source: StateSource, listing: StackListing
+) -> StackListing:
     skips = partial(precedence.skips, bucket=source.state_bucket, prefix=source.state_prefix)
-    return replace(
-        listing, refs=[ref for ref in listing.refs if not skips(StackId.from_ref(ref, source.account))]
-    )
+    stacks = (StackId.from_ref(ref, source.account) for ref in listing.refs)
+    return replace(listing, refs=[s.ref for s in stacks if not (skips(s) or find_exclusion(exclusions, s))])
 
 
 def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence[Sequence[DueScan]]) -> str:

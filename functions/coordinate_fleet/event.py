@@ -25,6 +25,7 @@ class FleetEnvironment(FunctionEnvironment):
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
+    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
     deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
     heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")

@@ -68,7 +68,7 @@ def _render_text(
     removed: Sequence[str], removed_count: int, unread: Sequence[str], unread_count: int
 ) -> Iterator[str]:
     if removed:
-        yield "No longer watched, because they were deleted or excluded, or their account left the fleet:"
+        yield "No longer watched, because they were deleted, or the fleet no longer covers them:"
         yield from _render_list(removed, removed_count)
     if unread:
         yield "Stacks in these sources are not scanned until the error is fixed:"

@@ -21,6 +21,7 @@ from coordinate_fleet.metrics import emit_fleet_metrics
 from coordinate_fleet.schedule import flag_missed_scans
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.fleet.collect import (
+    MAX_BYTES_PER_ACCOUNT,
     StoredResults,
     find_unwatched_accounts,
     find_unwatched_buckets,
@@ -38,8 +39,6 @@ from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
 
 _MAX_WORKERS: Final = 16
-_MAX_BYTES_PER_ACCOUNT: Final = 48 * 2**20
-"""About 50,000 findings. Without a limit, one account could exhaust the memory and stop all alerts."""
 
 
 def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -57,7 +56,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
     cached = previous.stacks if (previous := bucket.load(key, FleetReport)) else ()
-    rows = StoredResults(bucket).collect_rows(members, cached, now, _MAX_BYTES_PER_ACCOUNT)
+    rows = StoredResults(bucket).collect_rows(members, cached, now, MAX_BYTES_PER_ACCOUNT)
     rows = [
         row if row.owner else row.model_copy(update={"owner": members[row.stack_id].owner}) for row in rows
     ]
@@ -73,7 +72,7 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
             *(item for item in uncovered if isinstance(item, UnreadableSource)),
         ],
         unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
-    )
+    ).model_copy(update={"exclusions": inventory.exclusions})
     bucket.put(key, report.keep_unknown_fields(previous).to_json_bytes())
     bucket.put(
         build_fleet_key(name, "latest.html"),

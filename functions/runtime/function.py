@@ -6,7 +6,6 @@ import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from datetime import timedelta
 from typing import Any, Final, Literal, Self, TypeAlias
 
 from aws_lambda_powertools.logging import Logger
@@ -18,7 +17,7 @@ from driftwarden.aws.clients import close_default_connections
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.model import SourceKind
 from driftwarden.reports.document import ScannerInfo, ScanReport
 from driftwarden.secrets.redact import Redactor
 
@@ -117,7 +116,6 @@ class ScannerEnvironment(FunctionEnvironment):
     security_hub: bool = Field(alias="SECURITY_HUB", default=False)
     event_bus: str | None = Field(alias="EVENT_BUS", default=None)
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
-    reminders: Json[dict[SeverityLevel, timedelta]] = Field(alias="REMINDER_SECONDS", default={})
     metrics: MetricScope = Field(alias="METRICS", default="stack")
     heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
 

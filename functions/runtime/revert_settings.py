@@ -17,6 +17,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import GateError, UsageError
+from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.finding_ids import find_stack
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.managed_stacks import find_managing_tool
@@ -30,6 +31,7 @@ from driftwarden.reports.storage.keys import LATEST, parse_stack_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.snapshots.reader import SnapshotReader
+from driftwarden.state.control import open_control_store
 from driftwarden.state.keys import DEFAULT_PREFIX
 from runtime.function import FunctionEnvironment, logger, redactor
 from runtime.nested_stacks import list_descendants
@@ -95,7 +97,7 @@ class RevertEnvironment(FunctionEnvironment):
         """Return the stack with the settings of the table that selects it.
 
         Raises:
-            GateError: A tool manages the stack, reverts are not enabled, or the account lookup failed.
+            GateError: The stack is protected or excluded, reverts are off, or the account lookup failed.
         """
         if tool := find_managing_tool(stack.ref):
             raise GateError(f"Stack {stack.description} is protected from reverts. {tool.note}.")
@@ -114,6 +116,11 @@ class RevertEnvironment(FunctionEnvironment):
             raise GateError(
                 f"Stack {stack.description} does not allow reverts here. {fix} in infra/watched-stacks.toml "
                 "and run `make deploy`, or correct the request."
+            )
+        if any(table.fleet for table in tables) and (exclusion := find_exclusion(self._exclusions, stack)):
+            raise GateError(
+                f"Stack {stack.description} is not reverted, because the rule file excludes "
+                f"{exclusion.scope}. See `driftwarden rules show`."
             )
         # Fleets with different state buckets can select the same name.
         recorded = (found for found in candidates[:-1] if stack.ref in found.open_store().list_stacks())
@@ -174,6 +181,12 @@ class RevertEnvironment(FunctionEnvironment):
         raise UsageError(
             f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id and the "
             "deployment, or set revert = true for the stack or its fleet in infra/watched-stacks.toml."
+        )
+
+    @cached_property
+    def _exclusions(self) -> tuple[Exclusion, ...]:
+        return (
+            open_control_store(self.clients, self.control_bucket).load_rule_file().require_known().exclusions
         )
 
     @cached_property

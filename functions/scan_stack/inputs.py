@@ -33,13 +33,15 @@ def build_inputs(
     state, minutes = scanned.attributor.state, environment.scan_interval_minutes
     if environment.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
+    file = scanned.rule_file
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
         revision="" if scanned.has_unsent_rules else state.origin.etag,
         services=dict.fromkeys(sorted(list_read_services(event, state)), format_precise_timestamp(started)),
         records=state.records,
         other_stacks=state.other_stacks,
-        rules=scanned.rules,
+        rules=file.rules if file and not file.is_lost else None,
+        lacks_rules=bool(file and file.is_lost),
         used_rules=scanned.used_rules,
         unconfirmed_reverts=scanned.unconfirmed_reverts,
         lacks_acceptances=bool(state.acceptances_error),

@@ -9,10 +9,11 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError, NestedStateNotFound, StateError, StateNotFound
+from driftwarden.core.errors import NestedStateNotFound, StateError, StateNotFound
 from driftwarden.core.findings import StackReport
 from driftwarden.core.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.model import StackRef, StackState, StateOrigin
+from driftwarden.core.rule_file import RuleFile
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.reports.history.model import FindingEnd
 from driftwarden.reports.storage.organization import load_members
@@ -42,8 +43,8 @@ class CompletedScan:
     """The results of a scan, and an attributor that uses the same state and credentials.
 
     Attributes:
-        rules: The rules of the ignore file in `control`; None if it is invalid.
-        used_rules: Those that matched.
+        rule_file: The ignore file in `control`; None if its rules could not be recorded.
+        used_rules: The rules that matched.
         has_unsent_rules: A change of the file is not announced yet, so a fleet's next run scans the stack.
         ends: How findings of the history ended, by key.
     """
@@ -51,7 +52,7 @@ class CompletedScan:
     report: StackReport
     attributor: Attributor | None
     control: ControlStore | None = None
-    rules: tuple[FileRule, ...] | None = None
+    rule_file: RuleFile | None = None
     used_rules: Sequence[FileRule] = ()
     has_unsent_rules: bool = False
     is_destroyed: bool = False
@@ -114,7 +115,7 @@ def run_scan(
     ):
         return skipped
     with ThreadPoolExecutor(3) as pool:
-        loading_rules = pool.submit(_load_rules, store)
+        loading_rules = pool.submit(store.control.load_rule_file)
         loading_reverts = pool.submit(_load_unconfirmed, store, event.ref)
         loading = pool.submit(_load_state, store, event)
         if event.nested and not event.touched:
@@ -127,7 +128,7 @@ def run_scan(
     selector = select_resources(event, state)
     if isinstance(selector, SkippedScan):
         return selector
-    rules, rule_problem = loading_rules.result()
+    rule_file = loading_rules.result()
     usage = RuleUsage()
     settings = ScanSettings(
         undeclared=event.undeclared,
@@ -136,7 +137,7 @@ def run_scan(
             snapshots.compare, uses_event_history=bool(environment and environment.attribution)
         ),
         list_members=partial(load_members, snapshots.bucket),
-        ignore=rules or (),
+        ignore=rule_file.rules,
         rule_use=usage,
         only=selector,
     )
@@ -157,7 +158,8 @@ def run_scan(
         return skipped
     report = omit_correct_values(report, redactor) if report.during_deployment else report
     reverts, warnings = loading_reverts.result()
-    problems = (*report.corrupt_objects, rule_problem, state.acceptances_error, lock.problem)
+    warnings += (redactor.sanitize_text(rule_file.problem),) if rule_file.problem else ()
+    problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
     report = replace(
         report, corrupt_objects=tuple(filter(None, problems)), warnings=(*report.warnings, *warnings)
     )
@@ -166,7 +168,7 @@ def run_scan(
         report,
         attributor,
         store.control,
-        rules,
+        rule_file,
         usage.list_used(),
         unconfirmed_reverts=reverts,
         is_partial=bool(selector),
@@ -193,14 +195,6 @@ def _build_destroyed_scan(event: ScanEvent, state_clients: Clients) -> Completed
     clients = create_resource_clients(event, (), state_clients)
     attributor = Attributor(state=state, findings=report.findings, clients=clients)
     return CompletedScan(report, attributor, is_destroyed=True)
-
-
-def _load_rules(store: StackSource) -> tuple[tuple[FileRule, ...] | None, str]:
-    """Return the ignore file's rules and any error. An invalid file must not stop every stack's scans."""
-    try:
-        return store.control.load_ignore_rules(), ""
-    except ConfigurationError as error:
-        return None, f"The ignore file is invalid, so no rule applies until it is fixed: {error}"
 
 
 def _load_unconfirmed(

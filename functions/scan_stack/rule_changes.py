@@ -1,4 +1,4 @@
-"""Announces a change of the ignore file that a scan has read."""
+"""Reads the reminder intervals, and announces a change of a rule file that a scan has read."""
 
 from __future__ import annotations
 
@@ -7,9 +7,14 @@ from datetime import UTC, datetime
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
+from driftwarden.reports.document import Notice
+from driftwarden.reports.history.alert_policy import ReminderIntervals
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.state.control import ControlStore, open_control_store
 from runtime.function import ScannerEnvironment, logger, redactor, report_missing_subscriber
 from scan_stack.pipeline import CompletedScan
 
@@ -21,25 +26,60 @@ def announce_rule_changes(
 
     If the rules could not be recorded, the scan loses them. Its history then still reveals the change.
     """
-    if scanned.rules is None or not (scanned.control and scanned.control.has_bucket):
+    file, control = scanned.rule_file, scanned.control
+    if not (file and control and control.has_bucket):
         return scanned, ()
-    announcer = RuleChangeAnnouncer(
+    notices = None
+    try:
+        announcer = _create_announcer(control, stack, bucket, environment)
+        announcer = replace(announcer, history=load_history(bucket, stack).history)
+        _, notices = announcer.claim(file)
+        _send(announcer, notices, environment)
+    except DriftwardenError as error:
+        scanned = replace(scanned, rule_file=file if notices or file.is_lost else None, has_unsent_rules=True)
+        return scanned, _report_error(error)
+    return replace(scanned, has_unsent_rules=notices is None), ()
+
+
+def load_reminders(
+    stack: StackId, bucket: ReportBucket, environment: ScannerEnvironment
+) -> tuple[ReminderIntervals, tuple[str, ...]]:
+    """Return a listed stack's reminder intervals and any redacted error, after which the defaults apply."""
+    control = open_control_store(get_default_clients(), environment.control_bucket)
+    try:
+        file = control.load_rule_file()
+        # The scan of a CloudFormation stack announces this file together with the rules that it used.
+        if control.has_bucket and stack.source == SourceKind.CDKD:
+            announcer = _create_announcer(control, stack, bucket, environment)
+            _send(announcer, announcer.claim(file)[1], environment)
+    except DriftwardenError as error:
+        return {}, _report_error(error)
+    return file.reminders, ()
+
+
+def _create_announcer(
+    control: ControlStore, stack: StackId, bucket: ReportBucket, environment: ScannerEnvironment
+) -> RuleChangeAnnouncer:
+    return RuleChangeAnnouncer(
         clients=get_default_clients(),
         bucket=bucket,
-        control=scanned.control,
-        stack=stack,
+        control=control,
+        corrupt_prefix=build_corrupt_prefix(stack),
         redactor=redactor,
         topic_arn=environment.alerts_topic_arn,
         chat_topic_arn=environment.chat_topic_arn,
         now=datetime.now(UTC),
     )
-    notices = None
-    try:
-        if notices := announcer.claim(scanned.rules):
-            with report_missing_subscriber(environment.deployment):
-                announcer.send(notices)
-    except DriftwardenError as error:
-        logger.error("%s", error)
-        scanned = replace(scanned, rules=scanned.rules if notices else None, has_unsent_rules=True)
-        return scanned, (redactor.sanitize_text(str(error)),)
-    return replace(scanned, has_unsent_rules=notices is None), ()
+
+
+def _send(
+    announcer: RuleChangeAnnouncer, notices: list[Notice] | None, environment: ScannerEnvironment
+) -> None:
+    if notices:
+        with report_missing_subscriber(environment.deployment):
+            announcer.send(notices)
+
+
+def _report_error(error: DriftwardenError) -> tuple[str, ...]:
+    logger.error("%s", error)
+    return (redactor.sanitize_text(str(error)),)

@@ -51,7 +51,7 @@ from scan_stack.partial import (
     schedule_rescan,
 )
 from scan_stack.response import build_response
-from scan_stack.rule_changes import announce_rule_changes
+from scan_stack.rule_changes import announce_rule_changes, load_reminders
 from scan_stack.session import create_security_hub_clients
 from scan_stack.sinks import build_dispatcher
 
@@ -115,7 +115,6 @@ class ScanRunner:
             topic,
             redactor,
             owner_topic_prefix=owner_topic_prefix,
-            reminders=environment.reminders,
         )
 
     def __call__(self, raw: object) -> dict[str, Any]:
@@ -215,6 +214,10 @@ class ScanRunner:
             self._publisher.owner = None if event.owner_tag else event.owner
             if event.fleet:
                 self._use_fleet_alerts(event)
+            else:
+                self._publisher.reminders, self._rule_problems = load_reminders(
+                    self._stack, self._bucket, self._environment
+                )
             self._tracks_nested = event.nested and not self._is_event_scan and self._stack == self._root
             scanned = pipeline.run_scan(
                 event,
@@ -229,9 +232,8 @@ class ScanRunner:
             if isinstance(scanned, SkippedScan):
                 return scanned
             self._attributor = scanned.attributor
-            scanned, self._rule_problems = announce_rule_changes(
-                scanned, self._stack, self._bucket, self._environment
-            )
+            scanned, problems = announce_rule_changes(scanned, self._stack, self._bucket, self._environment)
+            self._rule_problems += problems
             self._inputs = build_inputs(event, scanned, self._environment, self._scan.started)
             if self._attributor and not self._is_event_scan and not scanned.is_destroyed:
                 self._set_owner(event, self._attributor.state)

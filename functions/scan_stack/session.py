@@ -26,7 +26,9 @@ _STATE_READ_POLICY: Final = json.dumps(
                 "Effect": "Allow",
                 "Action": [
                     "s3:GetObject",
+                    "s3:GetObjectVersion",
                     "s3:ListBucket",
+                    "s3:ListBucketVersions",
                     "s3:GetBucketLocation",
                     "kms:Decrypt",
                     *STACK_READ_ACTIONS,

@@ -49,6 +49,9 @@ def configure_stacks(
         grant_control_read(handler.role, shared.control.bucket_arn, ANY_STACK)
         if can_write:
             grant_control_writes(handler.role, shared.control.bucket_arn)
+    elif any(fleet.revert for fleet in config.fleets):
+        function.add_environment("CONTROL_BUCKET", shared.control.bucket_name)
+        grant_control_read(handler.role, shared.control.bucket_arn)
 
 
 def configure_chat(scope: Construct, handler: HandlerFunction, config: DeploymentConfig) -> None:

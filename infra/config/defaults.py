@@ -20,7 +20,7 @@ from infra.config.fields import (
     TagValue,
     TimeSpan,
 )
-from infra.config.reminders import Reminders
+from infra.config.moved import reject_reminders
 from infra.config.validators import SECONDS_PER_UNIT
 
 
@@ -57,8 +57,6 @@ class DeploymentDefaults(CommonSettings):
     """External id used to assume roles in other accounts."""
     permissions_boundary: PolicyArn | None = None
     """Managed policy used as the permissions boundary of every role in the deployment."""
-    reminders: Reminders = {}
-    """Time between a listed stack's reminders: `critical` (4h), `high` (24h), `medium`, `low` (7d), `all`."""
     approval_timeout: TimeSpan = "24h"
     """How long a requested revert waits for a decision."""
     four_eyes: bool = True
@@ -81,6 +79,8 @@ class DeploymentDefaults(CommonSettings):
     """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
     outcome_subscriptions: list[Subscriber] = []
     """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
+
+    _reject_reminders = model_validator(mode="before")(reject_reminders)
 
     @model_validator(mode="after")
     def _validate_approver_settings(self) -> DeploymentDefaults:

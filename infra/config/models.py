@@ -84,9 +84,7 @@ class DeploymentConfig(BaseModel):
         """Return the fields of the coordinator's event that tell it which stacks to skip."""
         preceding = takewhile(lambda other: other.name != fleet.name, self.fleets_by_precedence)
         return {
-            "listedStacks": [
-                "/".join(stack.identity) for stack in self.stacks if stack.source in fleet.kinds
-            ],
+            "listedStacks": ["/".join(stack.identity) for stack in self.stacks],
             "precedingFleets": [other.discovery_settings for other in preceding],
         }
 

@@ -29,6 +29,11 @@ def allow_own_environment_reads(key_arn: str) -> iam.PolicyStatement:
     return allow_key_use(key_arn, "lambda", write=False, sid="DecryptOwnEnvironments")
 
 
+def allow_rule_version_reads(file_arns: list[str], sid: str = "ReadRuleVersions") -> iam.PolicyStatement:
+    """Allow reading the last valid version of rule files. Earlier versions of state can hold old secrets."""
+    return iam.PolicyStatement(sid=sid, actions=["s3:GetObjectVersion"], resources=file_arns)
+
+
 def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> None:
     """Allow reading the ignore rules, and the objects of `stacks`, which may be patterns."""
     keys = [ControlKeys.ignore_rules]
@@ -39,11 +44,16 @@ def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> Non
     arns = [f"{bucket_arn}/{key}" for key in keys]
     # Without ListBucket, S3 reports a missing object as denied.
     role.add_to_policy(
-        iam.PolicyStatement(sid="ListControlBucket", actions=["s3:ListBucket"], resources=[bucket_arn])
+        iam.PolicyStatement(
+            sid="ListControlBucket",
+            actions=["s3:ListBucket", "s3:ListBucketVersions"],
+            resources=[bucket_arn],
+        )
     )
     role.add_to_policy(
         iam.PolicyStatement(sid="ReadControlObjects", actions=["s3:GetObject"], resources=arns)
     )
+    role.add_to_policy(allow_rule_version_reads(arns[:1], "ReadControlRuleVersions"))
     suppress_wildcard_arns(
         role, "Nested and discovered stacks are known only at run time.", *(arn for arn in arns if "*" in arn)
     )

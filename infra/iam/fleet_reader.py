@@ -10,10 +10,11 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.remediation.permissions import list_default_types, list_update_read_actions
+from driftwarden.state.keys import StateKeys
 from infra.config.grants import ReadGrants
 from infra.config.models import ScheduledFleet
 from infra.iam.assets import grant_asset_reads
-from infra.iam.cloudformation import ALL_STACKS_ARN, allow_stack_reads
+from infra.iam.cloudformation import ALL_STACKS_ARN, allow_rule_version_reads, allow_stack_reads
 from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
 from infra.iam.reads import (
     READ_JUSTIFICATIONS,
@@ -67,14 +68,24 @@ def grant_account_read(
             ["*"],
         ),
         ("ListBuckets", ["s3:ListAllMyBuckets"], ["*"]),
-        ("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [*bucket_arns]),
+        (
+            "ListStateBucket",
+            ["s3:GetBucketLocation", "s3:ListBucket", "s3:ListBucketVersions"],
+            [*bucket_arns],
+        ),
         ("ReadState", ["s3:GetObject"], records),
     ):
         role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
+    rule_files = [f"{bucket}/{StateKeys('*').ignore_rules}" for bucket in bucket_arns]
+    role.add_to_policy(allow_rule_version_reads(rule_files))
     role.add_to_policy(allow_state_decryption(*bucket_arns))
     suppress_all_resources(role, READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
     suppress_wildcard_arns(
-        role, "The role reads the records of all stacks of the account.", ALL_STACKS_ARN, *records
+        role,
+        "The role reads the records of all stacks of the account.",
+        ALL_STACKS_ARN,
+        *records,
+        *rule_files,
     )
 
 

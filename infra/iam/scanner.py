@@ -26,7 +26,7 @@ from driftwarden.reports.storage.keys import (
 )
 from driftwarden.state.keys import ControlKeys, StateKeys
 from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.iam.cloudformation import allow_stack_reads
+from infra.iam.cloudformation import allow_rule_version_reads, allow_stack_reads
 from infra.iam.principals import allow_key_use
 from infra.iam.reads import build_resource_read_statements
 
@@ -81,7 +81,7 @@ def build_output_statements(
 ) -> Iterator[iam.PolicyStatement]:
     """Yield the statements needed to store and publish results.
 
-    Scanners share only the ownership index, the account marker and the record of their ignore file.
+    Scanners share only the ownership index, the account marker and the records of their rule files.
     """
     stack = get_stack_id(watched)
     running = f"{outputs.reports}/{build_lease_key(stack)}"
@@ -92,8 +92,10 @@ def build_output_statements(
         for key in (build_latest_key, build_history_key, build_snapshot_key, build_snapshot_backup_key)
     ]
     yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
-    rule_record = build_rule_record_key(_get_ignore_file_uri(watched, outputs))
-    shared_arns = [get_ownership_arn(watched, outputs), f"{outputs.reports}/{rule_record}"]
+    records = (
+        f"{outputs.reports}/{build_rule_record_key(uri)}" for uri in _list_rule_files(watched, outputs)
+    )
+    shared_arns = [get_ownership_arn(watched, outputs), *records]
     yield _allow("UpdateSharedObjects", ["s3:GetObject", "s3:PutObject"], shared_arns)
     yield _allow_snapshot_key(watched, outputs)
     yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
@@ -229,10 +231,10 @@ def get_state_bucket_name(watched: WatchedStack) -> str:
     return watched.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
 
 
-def _get_ignore_file_uri(watched: WatchedStack, outputs: ScannerOutputArns) -> str:
-    if watched.source == SourceKind.CLOUDFORMATION:
-        return f"s3://{outputs.control_bucket}/{ControlKeys.ignore_rules}"
-    return f"s3://{get_state_bucket_name(watched)}/{StateKeys(watched.state_prefix).ignore_rules}"
+def _list_rule_files(watched: WatchedStack, outputs: ScannerOutputArns) -> Iterator[str]:
+    yield f"s3://{outputs.control_bucket}/{ControlKeys.ignore_rules}"
+    if watched.source == SourceKind.CDKD:
+        yield f"s3://{get_state_bucket_name(watched)}/{StateKeys(watched.state_prefix).ignore_rules}"
 
 
 def _get_state_bucket_arn(watched: WatchedStack) -> str:
@@ -241,8 +243,12 @@ def _get_state_bucket_arn(watched: WatchedStack) -> str:
 
 def _allow_state_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
     bucket = _get_state_bucket_arn(watched)
-    yield _allow("ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
+    yield _allow(
+        "ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket", "s3:ListBucketVersions"], [bucket]
+    )
     yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched))
+    if watched.source == SourceKind.CDKD:
+        yield allow_rule_version_reads([f"{bucket}/{StateKeys(watched.state_prefix).ignore_rules}"])
     key = watched.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3", write=False, sid="DecryptState")

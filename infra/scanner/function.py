@@ -21,7 +21,6 @@ from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import has_own_name
 from infra.config.models import WatchedStack
-from infra.config.reminders import build_reminder_environment
 from infra.iam.assets import grant_stack_asset_reads
 from infra.iam.cloudformation import ALL_STACKS_ARN, allow_own_environment_reads, grant_control_read
 from infra.iam.nag import (
@@ -112,6 +111,8 @@ class ScannerFunction(Construct):
         )
         if watched.source == SourceKind.CLOUDFORMATION:
             self._configure_cloudformation(shared)
+        else:
+            grant_control_read(self._role, shared.control.bucket_arn)
         # A new schedule can start a scan at once. The CDK waits only for the role's inline policy.
         self.function.node.add_dependency(*reads)
         suppress_redundant_dependency_lint(self.function)
@@ -154,7 +155,6 @@ class ScannerFunction(Construct):
             | attribution
             | changes
             | self._build_sink_environment(shared)
-            | build_reminder_environment(shared.defaults.reminders)
             | build_owner_topic_environment(shared.defaults)
             | {
                 "DEPLOYMENT": shared.defaults.deployment,
@@ -165,6 +165,7 @@ class ScannerFunction(Construct):
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
+                "CONTROL_BUCKET": shared.control.bucket_name,
                 "STATE_BUCKET": get_state_bucket_name(self.watched),
                 "STATE_PREFIX": self.watched.state_prefix,
                 "METRICS": shared.defaults.metrics,
@@ -214,7 +215,6 @@ class ScannerFunction(Construct):
         return role
 
     def _configure_cloudformation(self, shared: FunctionResources) -> None:
-        self.function.add_environment("CONTROL_BUCKET", shared.control.bucket_name)
         stack = get_stack_id(self.watched)
         grant_control_read(
             self._role, shared.control.bucket_arn, stack, replace(stack, name=f"{stack.name}~*")

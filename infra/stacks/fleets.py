@@ -16,7 +16,15 @@ from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.organization import READER_ROLE_NAME
-from driftwarden.reports.storage.keys import BURSTS, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
+from driftwarden.reports.storage.keys import (
+    BURSTS,
+    FLEETS,
+    ORGANIZATION_KEY,
+    RUNS,
+    build_fleet_key,
+    build_rule_record_key,
+)
+from driftwarden.state.keys import ControlKeys
 from infra.config.layout import get_fleets_stack_name
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
@@ -127,6 +135,7 @@ class FleetInfrastructure(Construct):
         )
         if url := config.defaults.heartbeat_url:
             self._coordinator.function.add_environment("HEARTBEAT_URL", url)
+        self._configure_exclusions()
         self._grant_reader_access(config)
         if any(SourceKind.CLOUDFORMATION in fleet.kinds for fleet in config.fleets):
             self._configure_cloudformation()
@@ -239,6 +248,18 @@ class FleetInfrastructure(Construct):
                 grant_security_hub_import(self, self._reader)
             # A new schedule can start a run at once.
             self._coordinator.function.node.add_dependency(self._reader, *reads)
+
+    def _configure_exclusions(self) -> None:
+        """Let the coordinator read the rule file and announce its changes."""
+        control, role = self._shared.control, self._coordinator.role
+        self._coordinator.function.add_environment("CONTROL_BUCKET", control.bucket_name)
+        grant_control_read(role, control.bucket_arn)
+        record = build_rule_record_key(f"s3://{control.bucket_name}/{ControlKeys.ignore_rules}")
+        role.add_to_policy(
+            iam.PolicyStatement(
+                actions=["s3:GetObject", "s3:PutObject"], resources=[f"{self._reports}/{record}"]
+            )
+        )
 
     def _configure_cloudformation(self) -> None:
         self._scanner.function.add_environment("CONTROL_BUCKET", self._shared.control.bucket_name)

@@ -43,7 +43,7 @@ name = "everything"
 role_arns = ["arn:aws:iam::{MEMBER}:role/driftwarden-reader"]
 regions = ["{REGION}", "{OTHER_REGION}"]
 schedule = "rate(6 hours)"
-exclude = ["driftwarden-member"]
+include = ["[!d]*"]
 revert = true
 
 [[fleets]]

@@ -187,7 +187,7 @@ def test_fleet_without_a_source_covers_both_and_needs_no_state_bucket(
             ["Shop", "Shop~Data"],
         ),
         ({"precedingFleets": [{"name": "first", "include": ["Shop"]}]}, []),
-        ({"precedingFleets": [{"name": "first", "exclude": ["*~Data"]}]}, ["Shop~Data"]),
+        ({"precedingFleets": [{"name": "first", "include": ["*~Data"]}]}, ["Shop"]),
     ],
 )
 def test_fleet_leaves_stacks_to_their_other_scanner_without_an_alert(

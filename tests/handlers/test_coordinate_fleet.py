@@ -275,7 +275,7 @@ def test_a_scheduled_run_sends_one_heartbeat(fleet: FleetHarness, heartbeats: An
 
 
 @pytest.mark.parametrize(("is_destroyed", "state"), [(True, "removed"), (False, "new")])
-def test_findings_close_for_a_destroyed_stack_but_not_an_excluded_one(
+def test_findings_close_for_a_destroyed_stack_but_not_one_that_left(
     fleet: FleetHarness, is_destroyed: bool, state: str
 ) -> None:
     account = ACCOUNTS[0]
@@ -286,7 +286,7 @@ def test_findings_close_for_a_destroyed_stack_but_not_an_excluded_one(
     if is_destroyed:
         fleet.client(account, "s3").delete_object(Bucket=f"cdkd-state-{account}", Key=build_state_key("Old"))
     else:
-        fleet.table["exclude"] = ["Old"]
+        fleet.table["include"] = ["Other"]
     fleet.run()
     history = fleet.harness.report(f"findings/{account}/us-east-1/Old.json")
     assert [finding["state"] for finding in history["findings"]] == [state]
@@ -386,7 +386,7 @@ class TestAlerts:
         assert len(alert["MessageAttributes"]) <= 10, "raw delivery to SQS discards a message with more"
 
     def test_account_that_becomes_readable_later_gets_its_own_inventory(self, fleet: FleetHarness) -> None:
-        fleet.table["exclude"] = ["Shop*", "Web"]
+        fleet.table["include"] = ["Later"]
         s3 = fleet.client(ACCOUNTS[1], "s3")
         s3.delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
         fleet.run()

@@ -367,9 +367,9 @@ def test_destroyed_stack_that_was_left_over_is_closed_by_the_next_run(fleet: Eve
 
 
 def test_stack_is_scanned_when_it_returns_to_the_fleet(fleet: EventFleet) -> None:
-    fleet.table["exclude"] = ["Shop"]
+    fleet.table["include"] = ["Other"]
     assert not fleet.is_scanned()
-    del fleet.table["exclude"]
+    del fleet.table["include"]
     assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
 
 

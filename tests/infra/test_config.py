@@ -33,7 +33,6 @@ def test_fleet_example_selects_stacks_and_owners() -> None:
     assert (len(others), source.get_owner("Billing")) == (3, "team-payments")  # two accounts, two sources
     assert source.includes(StackRef("Shop-web", "eu-west-1"))
     assert not source.includes(StackRef("Shop-web", "us-east-1"))
-    assert not source.includes(StackRef("Shop-web-preview", "eu-west-1"))
 
 
 @pytest.mark.parametrize("name", ["watched-stacks.example", "examples/hundreds-of-stacks"])

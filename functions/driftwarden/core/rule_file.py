@@ -1,4 +1,4 @@
-"""Parse the file of ignore rules and severity overrides.
+"""Parse the rule file: ignore rules, severity overrides, exclusions and reminder intervals.
 
 A rule file is TOML, with one table per rule:
 
@@ -19,12 +19,20 @@ A rule file is TOML, with one table per rule:
     rule = "D-QUEUE"                        # optional; only changes classified by this built-in rule
     level = "critical"                      # the new severity: critical, high, medium or low
     reason = "contains customer orders"
+
+    [[exclude]]                             # only in the control bucket's file
+    stack = "*-preview"                     # account and region are optional
+    reason = "deleted after each review"
+
+    [reminders]                             # only in the control bucket's file
+    critical = "1h"                         # or high, medium, low, all
 """
 
 import re
-from collections.abc import Iterator
-from datetime import date, datetime
-from typing import Annotated, Any, Literal, Self
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -37,13 +45,49 @@ from pydantic import (
     model_validator,
 )
 
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
-from driftwarden.core.model import ABSENT, Path, SeverityLevel
+from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind
+from driftwarden.core.settings import StringFormat
 from driftwarden.core.toml_file import find_line, parse_toml
 
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
+_EVERY_SCAN: Final = "every-scan"
+_TIME_UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
+_Interval = Annotated[
+    str,
+    StringFormat(
+        rf"[1-9]\d{{0,3}}[mhd]|{_EVERY_SCAN}", f"a duration such as `4h` or `7d`, or `{_EVERY_SCAN}`"
+    ),
+]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RuleFile:
+    """The content of a rule file or, if the stored file is invalid, of its last valid version.
+
+    Attributes:
+        reminders: The intervals that replace the defaults. Zero means every scan.
+        problem: Why the stored file is invalid, and what applies instead.
+        invalid_etag: The ETag of that file.
+        is_lost: No valid version was found, so the rules are unknown.
+    """
+
+    rules: tuple[FileRule, ...] = ()
+    exclusions: tuple[Exclusion, ...] = ()
+    reminders: Mapping[SeverityLevel, timedelta] = field(default_factory=dict)
+    problem: str = ""
+    invalid_etag: str = ""
+    is_lost: bool = False
+
+    def require_known(self) -> Self:
+        """Return the file. Raises ConfigurationError if it `is_lost`."""
+        if self.is_lost:
+            raise ConfigurationError(self.problem)
+        return self
 
 
 def _parse_path(text: Any) -> Path:
@@ -135,21 +179,73 @@ class _SeverityTable(_RuleTable):
         return self
 
 
+class _ExcludeTable(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    stack: str = Field(min_length=1, max_length=256)
+    account: Annotated[str, StringFormat(r"\d{12}|\*", "a 12-digit account id")] = "*"
+    region: Annotated[str, StringFormat(r"[a-z0-9*?-]{1,32}", "a region or a pattern, such as `eu-*`")] = "*"
+    reason: Annotated[str, Field(max_length=1_000), AfterValidator(_check_reason)]
+
+
 class _RuleFile(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
     trusted_accounts: list[Annotated[str, AfterValidator(_check_account)]] = []
     ignore: list[_IgnoreTable] = []
     severity: list[_SeverityTable] = []
+    exclude: list[_ExcludeTable] = []
+    reminders: dict[Literal["all", "critical", "high", "medium", "low"], _Interval] = {}
 
 
-def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
-    """Parse a TOML rule file. `source` names the file in errors and reports.
+def _reject_setting(_: Any) -> Any:
+    raise ValueError(
+        "not allowed in cdkd's state bucket; move it to the file that `driftwarden rules show` prints"
+    )
+
+
+class _StateRuleFile(_RuleFile):
+    exclude: Annotated[list[_ExcludeTable], BeforeValidator(_reject_setting)] = []
+    reminders: Annotated[dict[Any, str], BeforeValidator(_reject_setting)] = {}
+
+
+def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOUDFORMATION) -> RuleFile:
+    """Parse a rule file.
+
+    Args:
+        body: UTF-8 TOML.
+        source: Names the file in errors and reports.
+        kind: The stacks that its rules are for. cdkd's file has no exclusions or reminders, because whoever
+            deploys a stack can write it.
 
     Raises:
         ConfigurationError: The file is invalid. The message gives the line and key of each problem.
     """
-    file = parse_toml(text, _RuleFile, source=source, example="docs/exceptions.md")
+    try:
+        text = body.decode()
+    except UnicodeDecodeError as error:
+        line = body.count(b"\n", 0, error.start) + 1
+        raise ConfigurationError(f"{source}:{line}: not UTF-8 text; save it as UTF-8.") from error
+    model = _StateRuleFile if kind == SourceKind.CDKD else _RuleFile
+    file = parse_toml(text, model, source=source, example="docs/exceptions.md")
+    intervals = {level: file.reminders.get(level.value, file.reminders.get("all")) for level in SeverityLevel}
+    return RuleFile(
+        rules=_build_rules(file, text, source),
+        exclusions=tuple(Exclusion(**table.model_dump()) for table in file.exclude),
+        reminders={level: _parse_interval(value) for level, value in intervals.items() if value},
+    )
+
+
+def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
+    """Return only the rules of a file. See `parse_rule_file`."""
+    return parse_rule_file(text.encode(errors="surrogatepass"), source).rules
+
+
+def _parse_interval(text: str) -> timedelta:
+    return timedelta() if text == _EVERY_SCAN else timedelta(**{_TIME_UNITS[text[-1]]: int(text[:-1])})
+
+
+def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:
     kinds = (("ignore", IgnoreRule, file.ignore), ("severity", SeverityRule, file.severity))
     return tuple(
         rule_class(

@@ -38,7 +38,8 @@ def parse_toml(text: str, model: type[M], *, source: str, example: str, folder: 
     try:
         values = tomllib.loads(text)
     except (ValueError, RecursionError) as error:
-        raise ConfigurationError(f"{source}: not valid TOML: {error}") from error
+        reason = str(error).replace("at end of document", f"at line {len(text.splitlines())}, the last")
+        raise ConfigurationError(f"{source}: not valid TOML: {reason}") from error
     try:
         return model.model_validate(values, context={"folder": folder})
     except ValidationError as error:

@@ -11,6 +11,7 @@ from typing import Final, Literal, Self, TypeVar
 from pydantic import Field
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import Timestamp
@@ -99,6 +100,8 @@ class StackInventory(VersionedModel):
         destroyed: Removed stacks whose last scan is still due.
         marks: What event history has shown, for each account and region.
         global_regions: The regions that log the global services of each account's stacks.
+        exclusions: Those that the last run applied.
+        excluded: The members that they took out. One is reported as removed only when its exclusion ends.
     """
 
     schema_version: Literal[1] = 1
@@ -112,6 +115,8 @@ class StackInventory(VersionedModel):
     destroyed: list[FleetMember] = Field(default=[])
     marks: list[RegionMarks] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
+    exclusions: list[Exclusion] = Field(default=[])
+    excluded: list[FleetMember] = Field(default=[])
 
     def mark_alerted(self) -> Self:
         """Return a copy in which no alert is due."""
@@ -277,5 +282,5 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
     )
     return DiscoveryFailure(
         source=f"stack {second.stack} in {second.region} of account {second.account}",
-        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; exclude the other.",
+        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
     )

@@ -87,7 +87,7 @@ def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
     regions = {ref.region for ref in refs}
     text = invalid and (
         f"{len(invalid):,} stack(s) have an invalid region or name, such as "
-        f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete or exclude them."
+        f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete them, or narrow `include`."
     )
     revisions = {region: found for region, found in listing.revisions.items() if region in regions}
     return replace(listing, refs=refs, revisions=revisions, invalid=text or "")

@@ -14,6 +14,7 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
@@ -179,6 +180,7 @@ class FleetReport(VersionedModel):
 
     `destroyed` lists the stacks destroyed in the last 30 days; they are not in `stacks` or `totals`.
     `unwatchedScope` says where unwatched stacks were looked for; it is empty if they were not.
+    `exclusions` are those that the last run applied; their stacks are in no other field.
     """
 
     schema_version: Literal[2]
@@ -190,6 +192,7 @@ class FleetReport(VersionedModel):
     unwatched: list[UnwatchedItem]
     unwatched_scope: str = ""
     destroyed: list[StackRow] = Field(default=[])
+    exclusions: list[Exclusion] = Field(default=[])
 
     def list_findings(self, *, suppressed: bool = False) -> list[tuple[StackRow, FindingRow]]:
         """Return the open findings, or else the suppressed ones, by severity and then oldest first."""

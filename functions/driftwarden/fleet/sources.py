@@ -81,8 +81,6 @@ class FleetDefinition(SourceSettings):
     """Glob patterns of the regions to scan. One value may hold several, separated by commas."""
     include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
     """Glob patterns of the stack names to scan."""
-    exclude: list[ShortString] = []
-    """Glob patterns of the stack names to skip."""
     owners: dict[ShortString, ShortString] = {}
     """Owners by stack name pattern. The first match takes precedence over `owner`."""
 
@@ -107,8 +105,9 @@ class FleetDefinition(SourceSettings):
 
     def selects(self, ref: StackRef) -> bool:
         """Return whether the stack has one of the fleet's sources, and matches its patterns."""
-        include, exclude = tuple(product(self.include, self.regions)), tuple(self.exclude)
-        source = StateSource(kind=ref.source, state_prefix="", include=include, exclude=exclude)
+        source = StateSource(
+            kind=ref.source, state_prefix="", include=tuple(product(self.include, self.regions))
+        )
         return ref.source in self.kinds and source.includes(ref)
 
 
@@ -119,7 +118,6 @@ class StateSource:
     Attributes:
         is_required: False if the account need not use this source: the fleet names none, or an organization.
         include: `(name, region)` glob pairs.
-        exclude: Name globs.
         owners: `(name glob, owner)` pairs. The first match wins.
     """
 
@@ -130,7 +128,6 @@ class StateSource:
     state_bucket: str | None = None
     state_prefix: str
     include: tuple[tuple[str, str], ...]
-    exclude: tuple[str, ...] = ()
     owners: tuple[tuple[str, str], ...] = ()
 
     def __str__(self) -> str:
@@ -149,11 +146,7 @@ class StateSource:
 
     def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
-        return (
-            ref.source == self.kind
-            and any(_matches(ref, pair) for pair in self.include)
-            and not any(fnmatchcase(name, pattern) for name in ref.lineage for pattern in self.exclude)
-        )
+        return ref.source == self.kind and any(_matches(ref, pair) for pair in self.include)
 
     def get_owner(self, name: str) -> str:
         """Return the owner of the first pattern that matches the stack or an ancestor, or ""."""
@@ -198,7 +191,6 @@ def build_fleet_sources(
             state_bucket=table.state_bucket,
             state_prefix=table.state_prefix,
             include=tuple(product(table.include, table.regions)),
-            exclude=tuple(table.exclude),
             owners=(*table.owners.items(), *([("*", table.owner)] if table.owner else [])),
         )
         for role_arn, kind in product(roles if table.is_remote else [None], table.kinds)

@@ -10,8 +10,9 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name
 from driftwarden.fleet.listing import StackListing, list_source_stacks
@@ -38,6 +39,7 @@ class EstateStatus:
     unreadable: list[UnreadableSource] = field(default_factory=list)
     unwatched: list[UnwatchedItem] = field(default_factory=list)
     unwatched_scope: str = ""
+    exclusions: list[Exclusion] = field(default_factory=list)
 
 
 def load_status(reports: ReportBucket, deployment: Deployment | None, now: datetime) -> EstateStatus:
@@ -55,15 +57,18 @@ def load_status(reports: ReportBucket, deployment: Deployment | None, now: datet
         status.unreadable += _find_stopped_fleets(fleets, summaries, now)
     cached = [row for summary in summaries.values() for row in summary.stacks]
     listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)} if deployment else set()
+    status.exclusions += {e.scope: e for summary in summaries.values() for e in summary.exclusions}.values()
     # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
     stacks = listed.union(
         (row.stack_id for row in cached),
         (
             stack
             for stack, modified in results.modified.items()
-            if not deployment
-            or now - modified < DESTROYED_RETENTION
-            or any(replace(stack, name=name) in listed for name in stack.ref.lineage)
+            if any(replace(stack, name=name) in listed for name in stack.ref.lineage)
+            or (
+                (not deployment or now - modified < DESTROYED_RETENTION)
+                and not find_exclusion(status.exclusions, stack)
+            )
         ),
     )
     status.rows = results.collect_rows(stacks, cached, now)
@@ -124,6 +129,7 @@ def check_account(
         for ref in sorted({ref for listing in listings.values() for ref in listing.refs})
         if watched.isdisjoint(replace(ref, name=name) for name in ref.lineage)
         and not has_own_name(ref, deployment)
+        and not find_exclusion(status.exclusions, StackId.from_ref(ref, account))
     )
     errors = dict.fromkeys(error for listing in listings.values() for error in listing.errors)
     status.unreadable += (

@@ -12,9 +12,9 @@ from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.model import ResourceState, SourceKind
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.state.bucket import StateBucket, find_bucket, find_control_bucket
-from driftwarden.state.control import ControlStore
-from driftwarden.state.keys import DEFAULT_PREFIX, ControlKeys, StateKeys
+from driftwarden.state.bucket import StateBucket, find_bucket
+from driftwarden.state.control import open_control_store
+from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.state.ownership.lookup import OwnershipLookup, OwnershipOptions
 from driftwarden.state.source import StackSource
 from driftwarden.state.store import StateStore
@@ -59,12 +59,7 @@ def open_source(  # noqa: PLR0913 - independent options, all passed by keyword
     # Imported lazily: most scans of cdkd stacks resolve no template.
     from driftwarden.state.cloudformation.source import CloudFormationSource
 
-    get_bucket = (
-        cache(partial(find_control_bucket, control_clients or clients, control_bucket))
-        if control_bucket
-        else None
-    )
-    control = ControlStore(get_bucket, ControlKeys(clients.account_id))
+    control = open_control_store(control_clients or clients, control_bucket, clients.account_id)
     get_state_bucket = cache(partial(_find_optional_bucket, clients, state_bucket))
     lookup = OwnershipLookup(clients, get_state_bucket, StateKeys(state_prefix), options)
     return CloudFormationSource(clients, control, read_attribute, lookup, regions, wait_for_quota)

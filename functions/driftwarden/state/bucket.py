@@ -93,6 +93,22 @@ class StateBucket:
             last_modified=modified.isoformat().replace("+00:00", "Z") if modified else None,
         )
 
+    def iter_versions(self, key: str, limit: int) -> Iterator[bytes]:
+        """Yield the bodies of an object's latest versions, newest first. A delete marker is empty."""
+        client = self._retrying_client
+        with self._translate_errors("ListObjectVersions", key):
+            page = client.list_object_versions(**self._bucket_params, Prefix=key, MaxKeys=limit)
+        entries = [
+            *((v["LastModified"], v["VersionId"]) for v in page.get("Versions", ()) if v["Key"] == key),
+            *((m["LastModified"], "") for m in page.get("DeleteMarkers", ()) if m["Key"] == key),
+        ]
+        # Both lists are newest first, and the sort keeps that order within a second.
+        for _, version in sorted(entries, key=lambda entry: entry[0], reverse=True):
+            with self._translate_errors("GetObjectVersion", key):
+                params = {**self._bucket_params, "Key": key, "VersionId": version}
+                body = client.get_object(**params)["Body"].read() if version else b""
+            yield body
+
     def list_etags(self, prefix: str) -> dict[str, str]:
         """Return the ETag of every state file and lock under `prefix`, by key."""
         with self._translate_errors("ListObjectsV2", prefix):
@@ -108,13 +124,15 @@ class StateBucket:
             )
         return etags
 
-    def put(self, key: str, body: bytes, *, etag: str | None) -> ObjectVersion:
+    def put(
+        self, key: str, body: bytes, *, etag: str | None, content_type: str = "application/json"
+    ) -> ObjectVersion:
         """Write an object that has this ETag or, if `etag` is None, does not exist. Raises StateConflict."""
         condition: dict[str, Any] = {"IfNoneMatch": "*"} if etag is None else {"IfMatch": etag}
         with self._translate_errors("PutObject", key):
             try:
                 response = self._single_attempt_client.put_object(
-                    **self._bucket_params, Key=key, Body=body, ContentType="application/json", **condition
+                    **self._bucket_params, Key=key, Body=body, ContentType=content_type, **condition
                 )
             except ClientError as error:
                 # S3 returns 404, not 412, for If-Match on a deleted object (PutObject reference).

@@ -4,18 +4,25 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache, partial
+from typing import Final
 
-from driftwarden.core.errors import ConfigurationError, StateError
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.ignore_rules import FileRule
-from driftwarden.core.model import Acceptance, StackRef, StackState
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.model import Acceptance, SourceKind, StackRef, StackState
+from driftwarden.core.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.state.acceptances import attach_acceptances, fetch_replaceable, save_acceptances
-from driftwarden.state.bucket import StateBucket
+from driftwarden.state.bucket import FetchedObject, StateBucket, find_control_bucket
 from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
 from driftwarden.state.unconfirmed import load_unconfirmed, save_unconfirmed
+
+INVALID_FILE: Final = "The rule file is invalid."
+_MAX_RULE_VERSIONS: Final = 100
 
 
 class ControlStore:
@@ -58,21 +65,42 @@ class ControlStore:
         """The S3 URI of `ignore.toml`, whether or not it exists. Raises like `bucket`."""
         return f"s3://{self.bucket.name}/{self._keys.ignore_rules}"
 
-    def load_ignore_rules(self) -> tuple[FileRule, ...]:
-        """Load the rules in `ignore.toml`, if that file exists.
+    @property
+    def kind(self) -> SourceKind:
+        """The source of the stacks that the store is for."""
+        return SourceKind.CDKD if isinstance(self._keys, StateKeys) else SourceKind.CLOUDFORMATION
 
-        Raises:
-            ConfigurationError: A rule is invalid.
-            StateError: The file could not be read.
-        """
-        stored = self.bucket.get(self._keys.ignore_rules) if self.has_bucket else None
+    def fetch_rule_file(self) -> FetchedObject | None:
+        """Return `ignore.toml` as it is stored, if it exists. Raises StateError if it could not be read."""
+        return self.bucket.get(self._keys.ignore_rules)
+
+    def save_rule_file(self, body: bytes, etag: str | None) -> None:
+        """Replace the `ignore.toml` that has this ETag, or create it. Raises like `StateBucket.put`."""
+        self.bucket.put(self._keys.ignore_rules, body, etag=etag, content_type="text/plain; charset=utf-8")
+
+    def load_rule_file(self) -> RuleFile:
+        """Load `ignore.toml`, or its last valid version. Raises StateError if it could not be read."""
+        stored = self.fetch_rule_file() if self.has_bucket else None
         if stored is None:
-            return ()
-        source = self.ignore_rules_uri
+            return RuleFile()
         try:
-            return parse_rules(stored.body.decode(), source)
-        except UnicodeDecodeError as error:
-            raise ConfigurationError(f"{source} is not UTF-8 text; save it as UTF-8.") from error
+            return parse_rule_file(stored.body, self.ignore_rules_uri, self.kind)
+        except ConfigurationError as error:
+            file = self._load_last_valid_version()
+            problem = f"{INVALID_FILE} {file.problem} {error}"
+            return replace(file, problem=problem, invalid_etag=stored.etag)
+
+    def _load_last_valid_version(self) -> RuleFile:
+        # A copy in the reports bucket would reveal the values of rules, and scanners could forge it.
+        cause = "The bucket keeps no valid version"
+        try:
+            for body in self.bucket.iter_versions(self._keys.ignore_rules, _MAX_RULE_VERSIONS):
+                with suppress(ConfigurationError):
+                    file = parse_rule_file(body, self.ignore_rules_uri, self.kind)
+                    return replace(file, problem="Its last valid version stays in force.")
+        except StateBucketError:
+            cause = "Earlier versions need s3:ListBucketVersions and s3:GetObjectVersion"
+        return RuleFile(problem=f"{cause}, so its rules are unknown and reverts are refused.", is_lost=True)
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:
         """Read the stack's lock. The status is empty if the lock is missing, expired or inaccessible."""
@@ -133,3 +161,15 @@ class ControlStore:
     def add_unconfirmed(self, ref: StackRef, added: Sequence[UnconfirmedRevert]) -> None:
         """Record unconfirmed reverts. Call it under the stack's lock. Raises like `save_unconfirmed`."""
         save_unconfirmed(self.bucket, self._keys.build_unconfirmed_key(ref), added)
+
+
+def open_control_store(clients: Clients, bucket: str | None, account: str = "") -> ControlStore:
+    """Return the store in a control bucket, which is located on first use.
+
+    Args:
+        clients: Clients for the account that owns the bucket.
+        bucket: Its name. If None, the store is empty.
+        account: The account of the stacks. The rule file needs none.
+    """
+    get_bucket = cache(partial(find_control_bucket, clients, bucket)) if bucket else None
+    return ControlStore(get_bucket, ControlKeys(account))

@@ -58,6 +58,8 @@ _NETWORK_ERRORS = (HTTPClientError, NoConnectionError, IncompleteReadError)
 _ACTIONS = {
     "HeadBucket": "s3:ListBucket",
     "ListObjectsV2": "s3:ListBucket",
+    "ListObjectVersions": "s3:ListBucketVersions",
+    "GetObjectVersion": "s3:GetObjectVersion",
     "GetObject": "s3:GetObject",
     "PutObject": "s3:PutObject",
     "DeleteObject": "s3:DeleteObject",

@@ -52,11 +52,13 @@ class MemoryAws:
         deleted_queues: The URLs of the queues that no longer exist.
         denied: The keys of the objects that may not be used.
         empty_topics: The names of the topics without a subscriber.
+        versions: The earlier bodies of objects by key, oldest first. None is a delete marker.
         reads: The keys of all GetObject requests.
     """
 
     def __init__(self) -> None:
         self.objects: dict[str, bytes] = {}
+        self.versions: dict[str, list[bytes | None]] = {}
         self.messages: list[dict[str, str]] = []
         self.live = {"Queue": 30, "Function": 1, "Https": 1, "Audit": 1, "Own": 1, "Team": 1}
         self.live |= dict.fromkeys(("Proxy", "Ssh", "Admin", "Extra", "Cost"), 0)
@@ -86,11 +88,31 @@ class MemoryAws:
         headers = {"x-amz-bucket-region": "us-east-1"}
         return {**response, "ResponseMetadata": {"HTTPStatusCode": 200, "HTTPHeaders": headers}}
 
+    def replace_object(self, key: str, body: bytes | None) -> None:
+        """Write or delete an object as a bucket with versioning does."""
+        self.versions.setdefault(key, []).append(self.objects.pop(key, None))
+        self.objects |= {} if body is None else {key: body}
+
+    def _list_versions(self, key: str) -> dict[str, Any]:
+        page: dict[str, list[Any]] = {"Versions": [], "DeleteMarkers": []}
+        for number, body in reversed(list(enumerate(self.versions.get(key, ())))):
+            entry = {
+                "Key": key,
+                "VersionId": str(number),
+                "LastModified": datetime.fromtimestamp(number, UTC),
+            }
+            page["DeleteMarkers" if body is None else "Versions"].append(entry)
+        return page
+
     def _check_fault(self, operation: str, request: dict[str, Any]) -> None:
         if self.fault and f"{operation} {request.get('Key', '')}".startswith(self.fault):
             raise _error("InternalError")
 
     def _call_s3(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation == "ListObjectVersions":
+            return self._list_versions(request["Prefix"])
+        if "VersionId" in request:
+            return {"Body": io.BytesIO(self.versions[request["Key"]][int(request["VersionId"])] or b"")}
         if "Key" not in request:
             return {
                 "Contents": [

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from infra.config.reminders import build_reminder_environment
 from tests.handlers.alerts.memory_aws import CALLER
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
@@ -166,6 +165,11 @@ def test_deleted_state_archives_findings_without_resolving_them(
     assert stack.security_hub_states == ["ACTIVE", "ARCHIVED", "ACTIVE"]
 
 
+def set_reminders(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, lines: str) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    stack.objects["ignore.toml"] = f"[reminders]\n{lines}".encode()
+
+
 class TestFlapping:
     @pytest.fixture(autouse=True)
     def _flap(self, stack: WatchedStack) -> None:
@@ -180,14 +184,14 @@ class TestFlapping:
         assert get_kinds(stack.scan()) == ["resolved"]
 
     def test_reminders_continue(self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setenv(*build_reminder_environment({"all": "2h", "critical": "9d"}).popitem())
+        set_reminders(stack, monkeypatch, 'all = "2h"\ncritical = "1h"')
         assert not edit(stack, Proxy=1)
         stack.wait(2)
         assert [alert["repeat"] for alert in stack.scan()] == [True]
 
 
 def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(*build_reminder_environment({"all": "every-scan"}).popitem())
+    set_reminders(stack, monkeypatch, 'all = "every-scan"')
     assert not stack.scan()
     stack.lock()
     for fault, status in [("GetQueueAttributes", 2)] * 2 + [("", 1)] * 2:
@@ -214,8 +218,7 @@ class TestIgnoreFile:
 
     def test_invalid_file_does_not_stop_the_scan(self, stack: WatchedStack) -> None:
         stack.objects[IGNORE_FILE] = b"[[ignore"
-        (alert,) = edit(stack, Ssh=1) + stack.scan()
-        assert (alert["kind"], get_kinds(alert["notices"])) == ("drift", ["corruptObject"])
+        assert get_kinds(edit(stack, Ssh=1) + stack.scan()) == ["notice", "drift"]
 
     def test_secret_in_a_rule_is_neither_sent_nor_stored(
         self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch

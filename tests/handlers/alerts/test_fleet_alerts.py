@@ -262,7 +262,7 @@ class TestFailures:
         fleet.account.fault = "Publish"
         with pytest.raises(PublishError, match="not sent"):
             fleet.run()
-        fleet.account.fault, fleet.table["exclude"] = "", ["Shop[01]"]
+        fleet.account.fault, fleet.table["include"] = "", ["Shop[!01]"]
         assert summarize(fleet.run()) == [("fleet", "", 1), ("drift", "critical", 2)]
 
     def test_one_failed_message_does_not_stop_the_others(

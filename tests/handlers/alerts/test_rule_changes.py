@@ -230,7 +230,7 @@ def test_repaired_file_has_no_new_rules(stacks: WatchedStack) -> None:
     stacks.objects[IGNORE_FILE] = IGNORE_GROUP
     scan_all(stacks)
     stacks.objects[IGNORE_FILE] = b"[[ignore"
-    assert not any("ignoreFile" in alert for alert in stacks.scan())
+    assert scan_all(stacks) == [("high", ["The"])]
     stacks.objects[IGNORE_FILE] = IGNORE_GROUP
     assert summarize(stacks.scan()) == []
 

@@ -195,7 +195,6 @@ def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
 
 INELIGIBLE = {
     "not included": {"all": make_fleet(MEMBER, include=["Web*"])},
-    "excluded": {"all": make_fleet(MEMBER, exclude=["Sh*"])},
     "other region": {"all": make_fleet(MEMBER, regions=["eu-*"])},
     "other source": {"all": make_fleet(MEMBER, source="cloudformation")},
     "unnamed source": {"all": make_fleet(MEMBER, revert_sources=[])},
@@ -261,7 +260,12 @@ class TestCompromisedScanner:
         assert member.is_reverted
 
     def test_forged_key_cannot_name_another_role_or_stack(self, gate: Any, configure: Configure) -> None:
-        configure({"all": make_fleet(MEMBER, exclude=["Shop"], organization_id="o-abcdefghij")})
+        configure(
+            {
+                "first": make_fleet(MEMBER, include=["Shop"], revert=False),
+                "all": make_fleet(MEMBER, organization_id="o-abcdefghij"),
+            }
+        )
         for stack in (
             StackId(f"{MEMBER}:role", REGION, "Cart"),
             StackId(MEMBER, "example.test", "Cart"),

@@ -317,7 +317,7 @@ def test_bucket_ignore_rules_apply_and_are_reported(run: CliRunner) -> None:
 def test_ignore_rules_load_concurrently_with_listing(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     _create_drifted_queue()
     barrier = threading.Barrier(2)
-    for owner, name in ((ControlStore, "load_ignore_rules"), (StateStore, "select")):
+    for owner, name in ((ControlStore, "load_rule_file"), (StateStore, "select")):
         real = getattr(owner, name)
 
         def wait_for_barrier(*args: Any, real: Any = real, **kwargs: Any) -> Any:

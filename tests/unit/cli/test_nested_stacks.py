@@ -37,11 +37,9 @@ def test_permissions_and_reverts_cover_nested_stacks(run: CliRunner, family: Non
 
 
 def test_fleet_patterns_and_owners_apply_to_descendants() -> None:
-    source = StateSource(
-        state_prefix="cdkd", include=(("Shop", "*"),), exclude=("Shop~Data",), owners=(("Shop", "retail"),)
-    )
+    source = StateSource(state_prefix="cdkd", include=(("Shop", "*"),), owners=(("Shop", "retail"),))
     names = [*FAMILY, "Shop~Web", "Shopping"]
-    assert [name for name in names if source.includes(StackRef(name, REGION))] == ["Shop", "Shop~Web"]
+    assert [name for name in names if source.includes(StackRef(name, REGION))] == [*FAMILY, "Shop~Web"]
     assert source.get_owner("Shop~Web") == "retail"
 
 

@@ -51,14 +51,12 @@ def test_patterns_filter_stacks_and_assign_owners() -> None:
     names = [
         make_ref("Shop-pay"),
         make_ref("Shop-web"),
-        make_ref("Shop-web-preview"),
         make_ref("Other"),
         make_ref("Shop-us", "us-east-1"),
     ]
     changes = discover(
         {ACCOUNTS[0]: names, ACCOUNTS[1]: []},
         include=["Shop-*"],
-        exclude=["*-preview"],
         regions=["ap-south-1,eu-*"],
         owner="team-shop",
         owners={"Shop-pay*": "team-payments"},
@@ -116,7 +114,7 @@ def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     )
     assert [member.state_bucket for member in changes.discovered] == ["one", "one"]
     assert [failure.reason for failure in changes.new_failures] == [
-        "It is recorded in one/cdkd and two/cdkd. Only the first is compared; exclude the other."
+        "It is recorded in one/cdkd and two/cdkd. Only the first is compared; delete the other."
     ] * 2
 
 

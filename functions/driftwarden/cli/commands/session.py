@@ -132,7 +132,7 @@ def load_ignore_rules(
     `is_required` is set.
 
     Raises:
-        ConfigurationError: The file is unreadable or a rule is invalid.
+        ConfigurationError: The file is unreadable, or invalid without a valid earlier version.
         StateError: The state bucket does not exist, or the required rules could not be read.
     """
     if file is not None:
@@ -143,7 +143,7 @@ def load_ignore_rules(
     if session.store.control.has_bucket:
         _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
     try:
-        return session.store.control.load_ignore_rules()
+        stored = session.store.control.load_rule_file().require_known()
     except StateBucketError as error:
         if is_required:
             raise StateError(
@@ -151,6 +151,9 @@ def load_ignore_rules(
             ) from error
         session.out.warn(f"no ignore rule is applied: {error}")
         return ()
+    if stored.problem:
+        session.out.warn(stored.problem)
+    return stored.rules
 
 
 def build_unreadable_report(ref: StackRef, reason: str, session: CommandSession) -> StackReport:

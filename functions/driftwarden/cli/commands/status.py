@@ -165,7 +165,7 @@ def _build_report(
             *(item for stack, item in unwatched.items() if stack in stacks),
             *(item for item in status.unwatched if item.kind != "stack"),
         ],
-    ).model_copy(update={"unwatched_scope": status.unwatched_scope})
+    ).model_copy(update={"unwatched_scope": status.unwatched_scope, "exclusions": status.exclusions})
 
 
 def _iter_cells(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iterator[dict[str, str]]:
@@ -234,6 +234,7 @@ def _summarize(report: FleetReport) -> Iterator[StyledLine]:
         "account(s) or state bucket(s) are not watched (--verbose).": len(report.unwatched) - stacks,
     }
     yield from (StyledLine(f"{count:,} {text}", "warn") for text, count in notes.items() if count)
+    yield from (StyledLine(f"Excluded: {item.scope} ({item.reason})", "warn") for item in report.exclusions)
     yield StyledLine(
         f"{stacks:,} unwatched stack(s) in {report.unwatched_scope}. Other places were not checked.",
         "warn" if stacks else "dim",

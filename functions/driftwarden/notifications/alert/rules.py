@@ -9,6 +9,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
 from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, format_subject
 from driftwarden.reports.document import Notice
+from driftwarden.state.control import INVALID_FILE
 
 
 def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -> Alert:
@@ -16,6 +17,12 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -
     ranked = sorted(notices, key=lambda notice: notice.severity.rank)
     level = ranked[0].severity.value
     headline = "rules changed" if any(n.kind == "rulesChanged" for n in ranked) else "its record was replaced"
+    advice = "A new rule has the severity of the worst finding that it could hide."
+    if any(notice.message.startswith(INVALID_FILE) for notice in ranked):
+        headline, advice = (
+            "the stored file is invalid",
+            "Fix it with `driftwarden rules show` and `rules store`.",
+        )
     attributes = {"kind": "notice", "severity": level, "change": "new", "source": source.value}
     fields = {"schemaVersion": 1, **attributes, "repeat": False, "headline": headline, "ignoreFile": uri}
 
@@ -30,7 +37,7 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -
             *(f"{entry['severity'].upper()}  {entry['message']}" for entry in entries),
             *([f"and {omitted:,} more"] if omitted else []),
             "",
-            "A new rule has the severity of the worst finding that it could hide.",
+            advice,
             "If you did not expect this change, check who may write to the bucket.",
         ]
         return Alert(

@@ -176,5 +176,5 @@ class RevertibleStack:
             undeclared=self.undeclared,
             strict=True,
             compare_snapshot=self.compare_snapshot,
-            ignore=store.control.load_ignore_rules(),
+            ignore=store.control.load_rule_file().require_known().rules,
         )

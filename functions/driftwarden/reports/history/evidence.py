@@ -55,6 +55,7 @@ class ScanInputs:
         rules: The rules of the ignore file; None if they could not be read or recorded.
         used_rules: Those that matched.
         lacks_acceptances: Whether the accepted values could not be loaded.
+        lacks_rules: Whether the ignore file is invalid and has no valid version.
         next_scan_within: The longest time until the next scan.
         revision: The stack's revision.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
@@ -67,6 +68,7 @@ class ScanInputs:
     rules: tuple[FileRule, ...] | None = None
     used_rules: Sequence[FileRule] = ()
     lacks_acceptances: bool = False
+    lacks_rules: bool = False
     next_scan_within: timedelta = timedelta()
     revision: str = ""
     services: Mapping[str, str] = field(default_factory=dict)

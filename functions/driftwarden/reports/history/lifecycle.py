@@ -60,6 +60,9 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         seen = {key: replace(finding, is_initial=True) for key, finding in seen.items()}
     for old in before.suppressed:
         if (new := seen.get(old.key)) and new.state is FindingState.NEW and new.digest == old.digest:
+            if _stays_ignored(old, new, evidence):
+                del seen[old.key]
+                continue
             # Nobody made a new edit, so the finding keeps its age and author.
             first = old.first_seen
             seen[old.key] = replace(
@@ -283,8 +286,9 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
         # The deployment that ends a finding can turn its values into secrets.
         update |= {"end_note": end.note, "remains_live": end.remains_live, "summary": "", "excerpts": {}}
         update["suppression"] = evidence.get_suppression(previous, state)
-        if state is FindingState.IGNORED and not update["suppression"]:
-            # The operator changed the `undeclared` setting. The finding is new again once that is undone.
+        if state is FindingState.IGNORED and (not update["suppression"] or _is_low(previous)):
+            # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
+            # The finding is new again once that is undone.
             update |= {"alerted": None, "unconfirmed_by": ""}
         if state is FindingState.RESOLVED and (routine := evidence.find_routine(previous)):
             update["suppression"] = routine.suppression
@@ -292,6 +296,17 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
                 # Nothing happened in AWS. An earlier release did not know that the change is routine.
                 update |= {"alerted": None, "unconfirmed_by": ""}
     return replace(previous, **update)
+
+
+def _is_low(finding: TrackedFinding) -> bool:
+    """Return whether subscribers know the finding only as low, so that nobody waits for its end."""
+    return finding.level is (finding.alerted or finding).level is SeverityLevel.LOW
+
+
+def _stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvidence) -> bool:
+    """Return whether the rules are unknown, and the last valid ones ignored this value at this severity."""
+    is_same = (old.state, old.digest, old.level) == (FindingState.IGNORED, new.digest, new.level)
+    return evidence.inputs.lacks_rules and is_same
 
 
 def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
@@ -302,7 +317,9 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
         k: f for k, f in previous.items() if not evidence.was_compared(f.logical_id, parse_path(f.path))
     }
     for reported in document.findings:
-        findings.pop(key := document.get_key(reported), None)
+        old = findings.get(key := document.get_key(reported))
+        if not (old and _stays_ignored(old, convert_finding(reported, document), evidence)):
+            findings.pop(key, None)
         if reported.suppression and reported.suppression.is_exception:
             finding = convert_finding(reported, document)
             origin, is_rule = origins.get(key, finding), reported.suppression.kind is SuppressionKind.RULE

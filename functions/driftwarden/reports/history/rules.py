@@ -8,6 +8,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
+from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
@@ -33,6 +34,9 @@ class RuleRecord(VersionedModel):
         rules: Redacted descriptions by rule id (see `identify_rule`).
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
         seen: The `digest_rule` of each rule that the record has had.
+        exclusions: The exclusions that a fleet has announced, with redacted reasons.
+        reminder_seconds: The reminder intervals that the file sets.
+        invalid_etag: The ETag of the file while it is invalid.
         sending_since: When a scan began to send `pending`. Other scans then leave it to that scan.
         sent_at: When the messages of the last hour were claimed.
     """
@@ -43,25 +47,30 @@ class RuleRecord(VersionedModel):
     rules: dict[str, str]
     inherited: list[str] = Field(default=[])
     seen: list[str] = Field(default=[])
+    exclusions: list[Exclusion] = Field(default=[])
+    reminder_seconds: dict[SeverityLevel, int] = Field(default={})
+    invalid_etag: str = ""
     pending: list[Notice] = Field(default=[])
     sending_since: Timestamp | None = None
     sent_at: list[Timestamp] = Field(default=[])
 
     def find_changes(
-        self, rules: Mapping[str, FileRule], history: FindingHistory
+        self, rules: Mapping[str, FileRule], history: FindingHistory | None
     ) -> tuple[list[str], dict[str, str]]:
         """Return the ids of the new `rules`, and the descriptions of the removed ones by id or digest.
 
         The `history` of the scanned stack reveals what changed before the record was created.
         """
+        earlier = history.rules if history else None
         added = [
             key
             for key, rule in rules.items()
-            if key not in self.rules or (key in self.inherited and _is_new_to_stack(rule, history))
+            if key not in self.rules
+            or (history and key in self.inherited and _is_new_to_stack(rule, history))
         ]
         known = {*self.seen, *(key[:_DIGEST_LENGTH] for key in rules)}
         removed = {key: text for key, text in self.rules.items() if key not in rules}
-        return added, removed | {key: text for key, text in (history.rules or {}).items() if key not in known}
+        return added, removed | {key: text for key, text in (earlier or {}).items() if key not in known}
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
         """Return `seen` with the digests of these rule ids."""

@@ -1,0 +1,71 @@
+"""Announces the exclusions of the rule file, and returns those that a run applies.
+
+Only discovery applies an exclusion, and only once its announcement is queued. An exclusion that is added and
+removed between two runs therefore stops no scan.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import partial
+
+from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.precedence import Precedence
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.exclusions import Exclusion
+from driftwarden.core.model import SeverityLevel
+from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
+from driftwarden.fleet.inventory import StackInventory
+from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
+from driftwarden.reports.display import format_levels
+from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.state.control import open_control_store
+from runtime.function import logger, redactor, report_missing_subscriber
+
+
+def load_exclusions(
+    event: FleetEvent, environment: FleetEnvironment, previous: StackInventory
+) -> list[Exclusion]:
+    """Return the exclusions in force, with redacted reasons. After an error, they are the previous run's."""
+    if not environment.control_bucket:
+        return []
+    clients, bucket, exclusions = get_default_clients(), environment.open_bucket(), previous.exclusions
+    announcer = RuleChangeAnnouncer(
+        clients=clients,
+        bucket=bucket,
+        control=open_control_store(clients, environment.control_bucket),
+        corrupt_prefix=build_fleet_key(event.name, "replaced/"),
+        rate_exclusion=partial(_rate_exclusion, event, environment),
+        redactor=redactor,
+        topic_arn=environment.alerts_topic_arn,
+        chat_topic_arn=event.connections.get("chatTopicArn"),
+        now=datetime.now(UTC),
+    )
+    try:
+        record, notices = announcer.claim(announcer.control.load_rule_file())
+        exclusions = record.exclusions
+        if notices:
+            with report_missing_subscriber(environment.deployment):
+                announcer.send(notices)
+    except DriftwardenError as error:
+        logger.error("The next run checks the exclusions again: %s", error)
+    return exclusions
+
+
+def _rate_exclusion(
+    event: FleetEvent, environment: FleetEnvironment, exclusion: Exclusion
+) -> tuple[SeverityLevel, str]:
+    """Return the severity of a new exclusion, and a sentence about the stacks that it covers in any fleet."""
+    results = StoredResults(environment.open_bucket())
+    precedence = Precedence(event.listed_stacks, (), environment.own_reader_arn.split(":")[4])
+    stacks = [s for s in results.modified if exclusion.matches(s) and not precedence.skips(s, None, "")]
+    rows = results.collect_rows(stacks, (), datetime.now(UTC), MAX_BYTES_PER_ACCOUNT)
+    rows = [row for row in rows if not row.destroyed_at]
+    levels = [finding.severity for row in rows for finding in row.findings]
+    # A history that could not be read may have a critical finding.
+    is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
+    return (
+        SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH,
+        f"It covers {len(rows):,} scanned stack(s). Open findings: {format_levels(levels) or 'none'}.",
+    )
