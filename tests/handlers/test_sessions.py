@@ -78,6 +78,8 @@ def test_state_and_resource_sessions_are_least_privilege(
     assert {request["RoleSessionName"] for request in assume_role_calls} == {"driftwarden-scan-Shop"}
     assert {request["ExternalId"] for request in assume_role_calls} == {"watch-42"}
     assert get_allowed_actions(first) == {
+        "s3:GetObjectVersion",
+        "s3:ListBucketVersions",
         *STACK_READ_ACTIONS,
         *STACK_LIST_ACTIONS,
         "s3:GetObject",

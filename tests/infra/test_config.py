@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
+from driftwarden.core.rule_file import parse_rule_file
 from driftwarden.fleet.sources import build_fleet_sources
 from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders
@@ -270,3 +273,21 @@ def test_default_revert_skips_protected_stacks_and_organizations(write_config: C
     toolkit = SHOP.replace("Shop", "CDKToolkit") + 'source = "cloudformation"\n'
     config = load_config(write_config("[defaults]\nrevert = true\n" + toolkit + ORGANIZATION))
     assert not config.allows_reverts
+
+
+def test_moved_settings_print_valid_lines_for_the_rule_file(tmp_path: Path) -> None:
+    def convert(text: str, header: str) -> Any:
+        (path := tmp_path / "old.toml").write_text(text)
+        with pytest.raises(
+            ConfigurationError, match=r"(?s)1\. Delete.*2\. Deploy.*3\. .*rules store"
+        ) as caught:
+            load_config(path)
+        return parse_rule_file(str(caught.value)[str(caught.value).index(header) :].encode(), "printed")
+
+    fleet = '[[fleets]]\nname = "all"\nrole_arns = ["arn:aws:iam::222233334444:role/driftwarden-reader"]\n'
+    exclusions = convert(f'{fleet}exclude = ["*-preview", "Old"]', "[[exclude]]").exclusions
+    assert [item.scope for item in exclusions] == [
+        f"{n} of account 222233334444" for n in ("*-preview", "Old")
+    ]
+    reminders = convert(f'[defaults]\nreminders = {{ low = "30d" }}\n{fleet}', "[reminders]").reminders
+    assert reminders == {"low": timedelta(days=30)}

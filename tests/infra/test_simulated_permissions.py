@@ -437,7 +437,12 @@ def test_no_role_writes_acceptances_or_rules(
 
 @pytest.mark.parametrize(
     ("role", "allowed"),
-    [("ScanDefault", {"cdkd"}), ("ScannerRole", {"cdkd", "control", "other"}), ("GateExecutor", set())],
+    [
+        ("ScanDefault", {"cdkd", "control"}),
+        ("CoordinatorRole", {"control"}),
+        ("ScannerRole", {"cdkd", "control", "other"}),
+        ("GateExecutor", set()),
+    ],
 )
 def test_scanner_updates_only_the_record_of_its_ignore_file(
     assembly: Path, role: str, allowed: set[str]
@@ -452,6 +457,18 @@ def test_scanner_updates_only_the_record_of_its_ignore_file(
         record = arn(f"s3:own-resource/{build_rule_record_key(uri)}")
         denied = SimulatedRole(assembly, role).list_denied(Request(action, record) for action in actions)
         assert denied == ([] if name in allowed else actions), name
+
+
+@pytest.mark.parametrize(
+    "role", ["ScanDefault", "ScannerRole", "CoordinatorRole", "GatePlanner", "GateExecutor"]
+)
+def test_role_reads_the_last_valid_rule_file(assembly: Path, role: str) -> None:
+    requests = [
+        Request("s3:ListBucketVersions", CONTROL_BUCKET_ARN),
+        Request("s3:GetObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
+        Request("s3:GetObjectVersion", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
+    ]
+    assert SimulatedRole(assembly, role).list_denied(requests) == []
 
 
 @pytest.mark.parametrize("role", ["ScanDefault", "ScannerRole", "GatePlanner", "GateExecutor"])

@@ -303,7 +303,7 @@ class TestCorruptObjects:
     @pytest.mark.parametrize("character", [b"[", b"1"])
     def test_ignore_file_beyond_the_parser_limits(self, stack: WatchedStack, character: bytes) -> None:
         stack.objects[IGNORE_FILE] = b"ignore = " + character * 5000
-        assert get_kinds(edit(stack, Queue=5)) == ["drift"]
+        assert get_kinds(edit(stack, Queue=5)) == ["notice", "drift"]
 
     def test_finding_stays_open_without_any_snapshot(self, stack: WatchedStack) -> None:
         edit(stack, Function=5, Queue=5)

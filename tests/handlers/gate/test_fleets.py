@@ -193,6 +193,26 @@ def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
     assert gate.plan(account=MEMBER, source="cdkd")["resources"] == 1
 
 
+def test_excluded_stack_is_not_reverted_even_if_the_file_is_broken_later(
+    gate: Any, member: Member, configure: Configure, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    s3 = gate.harness.s3
+    s3.create_bucket(Bucket="control")
+    s3.put_bucket_versioning(Bucket="control", VersioningConfiguration={"Status": "Enabled"})
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    for body, message in [
+        ("[[exclude", "reverts are refused"),
+        (f'[[exclude]]\nstack = "Sh*"\naccount = "{MEMBER}"\nreason = "migration"', "excludes Sh"),
+        ("[[exclude", "excludes Sh"),
+    ]:
+        s3.put_object(Bucket="control", Key="ignore.toml", Body=body)
+        with pytest.raises(DriftwardenError, match=message):
+            gate.plan(account=MEMBER)
+    s3.put_object(Bucket="control", Key="ignore.toml", Body='[[exclude]]\nstack = "*"\nreason = "all"')
+    configure({f"{MEMBER}/{REGION}/Shop": {"roleArn": get_role(MEMBER)}, "all": make_fleet(MEMBER)})
+    assert gate.plan(account=MEMBER)["resources"] == 1, "a listed stack cannot be excluded"
+
+
 INELIGIBLE = {
     "not included": {"all": make_fleet(MEMBER, include=["Web*"])},
     "other region": {"all": make_fleet(MEMBER, regions=["eu-*"])},
