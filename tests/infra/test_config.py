@@ -253,7 +253,7 @@ def test_listed_stacks_and_fleets_with_a_source_take_precedence(write_config: Co
             "listedStacks": ["/eu-central-1/Shop"],
             "precedingFleets": [{"name": "templates", "source": "cloudformation"}],
         },
-        {"listedStacks": [], "precedingFleets": []},
+        {"listedStacks": ["/eu-central-1/Shop"], "precedingFleets": []},
     ]
 
 
