@@ -26,6 +26,11 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
         "driftwarden explain Shop Orders --json",
     ),
     "history": ("driftwarden history Shop", "driftwarden history --since 2026-01-01 --until 2026-03-31"),
+    "ignore": (
+        "driftwarden ignore FINDING_ID --reason 'set by the scheduler'",
+        "driftwarden ignore FINDING_ID --reason 'billing tag' --all-stacks",
+        "driftwarden ignore FINDING_ID --withdraw",
+    ),
     "init": ("driftwarden init --subscribe ops@example.com",),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "predeploy": (
@@ -45,6 +50,10 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
         "driftwarden revert request Shop --remove-undeclared --reason 'undo it'",
     ),
     "revert show": ("driftwarden revert show PLAN_ID",),
+    "rules": ("driftwarden rules show > ignore.toml", "driftwarden rules store ignore.toml"),
+    "rules show": ("driftwarden rules show > ignore.toml", "driftwarden rules show --source cdkd"),
+    "rules store": ("driftwarden rules store ignore.toml",),
+    "rules validate": ("driftwarden rules validate ignore.toml",),
     "scan": ("driftwarden scan", "driftwarden scan Shop --json"),
     "status": (
         "driftwarden status --severity high --owner payments",

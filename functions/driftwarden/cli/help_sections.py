@@ -12,7 +12,7 @@ import click
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Find drift": ("drift", "predeploy"),
     "Investigate": ("status", "explain", "history"),
-    "Use a deployment": ("init", "doctor", "scan", "revert"),
+    "Use a deployment": ("init", "doctor", "scan", "revert", "ignore", "rules"),
     "Reference and tools": ("permissions", "completion"),
 }
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {

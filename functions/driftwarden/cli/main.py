@@ -30,6 +30,7 @@ from driftwarden.cli.options import (
 )
 from driftwarden.cli.predeploy import predeploy
 from driftwarden.cli.revert import revert
+from driftwarden.cli.rules import ignore, rules
 from driftwarden.cli.stack_search import StackSearch
 from driftwarden.cli.triage import history, status
 from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
@@ -93,7 +94,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, revert, history, status, completion):
+for command in (init, scan, doctor, predeploy, revert, rules, ignore, history, status, completion):
     program.add_command(command)
 
 

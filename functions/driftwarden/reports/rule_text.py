@@ -1,32 +1,79 @@
-"""Write the narrowest ignore rule for a finding."""
+"""Write the ignore rule for a finding, and remove rules from the text of a file."""
 
 from __future__ import annotations
 
 import glob
 import json
 import re
-from collections.abc import Mapping
-from typing import Any
+import tomllib
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
 
+from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import escape_pattern, format_path
-from driftwarden.core.model import ABSENT
+from driftwarden.core.ignore_rules import IgnoreRule
+from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 
+_TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|reminders)\s*\]")
 
-def format_ignore_rule(stack: str, finding: Finding) -> list[str]:
-    """Return the TOML lines of a rule that matches only this finding, with its current value and severity."""
+
+def format_ignore_rule(
+    stack: str | None, finding: Finding, reason: str = "managed outside the stack"
+) -> list[str]:
+    """Return the TOML lines of a rule that matches only this finding, with its current value and severity.
+
+    Without a `stack`, the rule matches every resource of the type. For a tag below high severity, it then
+    matches any resource and value, because those differ between stacks.
+    """
+    level = finding.severity.highest_level
     value = "absent = true" if finding.live is ABSENT else f"value = {_format_value(finding.live)}"
+    conditions = [value + (f"  # {MASK} matches any masked value" if MASK in value else "")]
+    if stack is not None:
+        scope = {"stack": glob.escape(stack), "logical_id": glob.escape(finding.logical_id)}
+    elif (
+        finding.path[1:]
+        and str(finding.path[0]).endswith("Tags")
+        and not level.is_at_least(SeverityLevel.HIGH)
+    ):
+        scope, conditions = {"type": "*"}, []
+    else:
+        scope = {"type": glob.escape(finding.resource_type)}
     return [
         "[[ignore]]",
-        f"stack = {_quote(glob.escape(stack))}",
-        f"logical_id = {_quote(glob.escape(finding.logical_id))}",
+        *(f"{key} = {_quote(pattern)}" for key, pattern in scope.items()),
         f"path = {_quote(format_path(finding.path))}",
-        value + (f"  # {MASK} matches any masked value" if MASK in value else ""),
-        f"max_severity = '{finding.severity.highest_level}'",
-        "reason = 'managed outside the stack'",
+        *conditions,
+        f"max_severity = '{level}'",
+        f"reason = {_quote(reason)}",
     ]
+
+
+def remove_ignore_rules(text: str, rules: Sequence[IgnoreRule]) -> str:
+    """Return a valid file without the tables of some of its rules. Comments outside those tables are kept.
+
+    Raises:
+        ConfigurationError: A rule is not written as a table with its own header.
+    """
+    lines = text.splitlines(keepends=True)
+    starts = [rule.line - 1 for rule in rules if _TABLE_HEADER.match(lines[rule.line - 1])]
+    for start in sorted(starts, reverse=True):
+        end = next((n for n in range(start + 1, len(lines)) if _TABLE_HEADER.match(lines[n])), len(lines))
+        while end > start and lines[end - 1].lstrip()[:1] in ("", "#"):
+            end -= 1
+        del lines[start - (start > 0 and not lines[start - 1].strip()) : end]
+    expected, numbers = tomllib.loads(text), {rule.number for rule in rules}
+    expected["ignore"] = [table for n, table in enumerate(expected["ignore"], 1) if n not in numbers]
+    with suppress(tomllib.TOMLDecodeError):
+        if {"ignore": []} | tomllib.loads(result := "".join(lines)) == expected:
+            return result
+    raise ConfigurationError(
+        f"Remove {' and '.join(map(str, rules))} yourself, with `driftwarden rules show` and `rules store`. "
+        "The file's layout does not allow it to be done safely."
+    )
 
 
 def _format_value(value: Any) -> str:

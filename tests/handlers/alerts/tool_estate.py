@@ -211,6 +211,8 @@ class MemoryAccount(MemoryAws):
             case "GetResource":
                 model = {k: v for k, v in self.resources[request["Identifier"]].items() if k != "Schedules"}
                 return {"ResourceDescription": {"Properties": json.dumps(model)}}
+            case "ListQueueTags":
+                return {"Tags": self.resources.get(request["QueueUrl"], {}).get("tags", {})}
             case "GetQueueAttributes":
                 if request["QueueUrl"] not in self.resources:
                     raise _error("QueueDoesNotExist")

@@ -88,7 +88,7 @@ def load_stored_finding(
     if stored.error:
         session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
     history = stored.history
-    entries = (*history.findings, *history.suppressed)
+    entries = (*history.open_findings, *history.suppressed, *history.findings)
     tracked = next((item for item in entries if history.get_id(item) == finding_id), None)
     # A partial scan does not replace the latest report, and that report omits an ended finding.
     report = load_latest_report(bucket, stack)

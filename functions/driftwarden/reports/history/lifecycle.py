@@ -317,9 +317,9 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
         k: f for k, f in previous.items() if not evidence.was_compared(f.logical_id, parse_path(f.path))
     }
     for reported in document.findings:
-        old = findings.get(key := document.get_key(reported))
-        if not (old and _stays_ignored(old, convert_finding(reported, document), evidence)):
-            findings.pop(key, None)
+        findings.pop(key := document.get_key(reported), None)
+        if key in previous and _stays_ignored(previous[key], convert_finding(reported, document), evidence):
+            findings[key] = replace(previous[key], last_seen=document.finished_at)
         if reported.suppression and reported.suppression.is_exception:
             finding = convert_finding(reported, document)
             origin, is_rule = origins.get(key, finding), reported.suppression.kind is SuppressionKind.RULE

@@ -1,0 +1,198 @@
+"""The `ignore` command. It uses only stored results, so it needs no access to the stack's resources."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from fnmatch import fnmatchcase
+from functools import cache, partial
+from itertools import chain
+from typing import Any, Final
+
+from driftwarden.cli.commands.rules import open_rule_file, print_change, save_rule_file
+from driftwarden.cli.commands.scanner_data import require_reports_bucket
+from driftwarden.cli.commands.session import FAILED, MAX_CONCURRENT_LOADS, CommandSession
+from driftwarden.cli.commands.stored_finding import StoredFinding, require_stored_finding
+from driftwarden.cli.table import format_table
+from driftwarden.core.errors import ConfigurationError, UsageError
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import matches_path, parse_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.ignore_rules import IgnoreRule
+from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackId
+from driftwarden.core.rule_file import parse_rule_file
+from driftwarden.core.value_patterns import iter_matches
+from driftwarden.reports.display import format_difference, format_levels
+from driftwarden.reports.history.model import FindingState, TrackedFinding
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.rule_text import format_ignore_rule, remove_ignore_rules
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.latest import load_report_at
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets.findings import strip_fingerprints
+from driftwarden.state.control import ControlStore
+
+_COLUMNS: Final = ("severity", "account", "region", "stack", "finding", "change")
+_MAX_ROWS: Final = 50
+
+
+def run_ignore(session: CommandSession, options: Mapping[str, Any]) -> int:
+    """Add a rule for a finding, or with `withdraw` remove those that hide it.
+
+    Returns:
+        Exit code 0, or 1 if the user declined.
+    """
+    bucket = require_reports_bucket(session, options["reports_bucket"], options["deployment"])
+    target = require_stored_finding(session, bucket, options["finding_id"])
+    finding = _require_finding(target)
+    control = _open_rule_file(session, target, options)
+    stored = control.fetch_rule_file()
+    old = stored.body if stored else b""
+    try:
+        rules = _parse_ignore_rules(old, control)
+    except ConfigurationError as error:
+        raise ConfigurationError(f"First fix the file, with `driftwarden rules show`. {error}") from error
+    if options["withdraw"]:
+        changed = [rule for rule in rules if _hides(rule, target)]
+        if not changed:
+            raise UsageError(f"No rule in {control.ignore_rules_uri} hides the finding {finding.id}.")
+        new = remove_ignore_rules(old.decode(), changed).encode()
+    else:
+        stack = None if options["all_stacks"] else target.stack.name
+        text = "\n".join(format_ignore_rule(stack, finding, options["reason"]))
+        new = (old.rstrip() + b"\n\n").lstrip() + f"{text}\n".encode()
+        changed = _parse_ignore_rules(new, control)[-1:]
+        added = replace(changed[0], number=0, line=0, reason="")
+        if any(replace(rule, number=0, line=0, reason="") == added for rule in rules):
+            session.out.print_line(f"{control.ignore_rules_uri} already has this rule.")
+            return 0
+    print_change(session, old, new)
+    _print_matches(session, _find_matches(session, bucket, changed, options["withdraw"]), target, options)
+    if not (options["yes"] or session.out.confirm(f"Change {control.ignore_rules_uri}?")):
+        session.out.print_line("Nothing was changed.")
+        return FAILED
+    save_rule_file(session, control, new, stored)
+    return 0
+
+
+def _require_finding(target: StoredFinding) -> Finding:
+    if target.tracked and not target.tracked.path:
+        raise UsageError(
+            "A rule ignores a property. This finding is about a deleted resource, or a failed or incomplete "
+            "scan. `driftwarden explain ID` shows what to do."
+        )
+    if target.finding is None:
+        raise UsageError("The finding's report is no longer stored. Run `driftwarden scan STACK` first.")
+    return target.finding
+
+
+def _open_rule_file(
+    session: CommandSession, target: StoredFinding, options: Mapping[str, Any]
+) -> ControlStore:
+    stack = target.stack
+    if stack.source is SourceKind.CDKD and stack.account != session.clients.account_id:
+        raise ConfigurationError(
+            f"The rules of {stack.name} are in cdkd's state bucket in account {stack.account}. "
+            "Pass --role-arn with a role in that account that can write them."
+        )
+    return open_rule_file(session, stack.source, {**options, **target.state_options})
+
+
+def _parse_ignore_rules(body: bytes, control: ControlStore) -> list[IgnoreRule]:
+    rules = parse_rule_file(body, control.ignore_rules_uri, control.kind).rules
+    return [rule for rule in rules if isinstance(rule, IgnoreRule)]
+
+
+def _find_matches(
+    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], are_ignored: bool
+) -> list[StoredFinding]:
+    """Return the open or else the ignored findings that the rules match, whichever file their stack uses."""
+
+    def search(stack: StackId) -> list[StoredFinding]:
+        stored = load_history(bucket, stack)
+        if stored.error:
+            session.out.warn(
+                f"{stack.description} is not listed, because its finding history {stored.error}."
+            )
+        history, load_report = stored.history, cache(partial(load_report_at, bucket, stack))
+        ignored = (item for item in history.suppressed if item.state is FindingState.IGNORED)
+        candidates = (
+            StoredFinding(stack, history, load_report(item.last_seen), item)
+            for item in (ignored if are_ignored else history.open_findings)
+            if not history.destroyed_at and any(_addresses(rule, stack, item) for rule in rules)
+        )
+        return [found for found in candidates if any(_hides(rule, found) for rule in rules)]
+
+    stacks = [s for s in bucket.list_stacks(HISTORIES) if any(fnmatchcase(s.name, r.stack) for r in rules)]
+    with ThreadPoolExecutor(MAX_CONCURRENT_LOADS) as pool:
+        return list(chain.from_iterable(pool.map(search, stacks)))
+
+
+def _addresses(rule: IgnoreRule, stack: StackId, item: TrackedFinding) -> bool:
+    """Return whether a rule can match a finding or a part of it, whatever its value."""
+    path = parse_path(item.path)
+    record = ResourceState(
+        logical_id=item.logical_id,
+        resource_type=item.type,
+        physical_id=item.physical_id,
+        properties={},
+        construct_path=item.construct_path,
+    )
+    return (
+        bool(path)
+        and fnmatchcase(stack.name, rule.stack)
+        and rule.matches_resource(record)
+        and matches_path(rule.path[: len(path)], path)
+    )
+
+
+def _hides(rule: IgnoreRule, stored: StoredFinding) -> bool:
+    """Return whether a rule matches a finding or a part of it. Without its report, assume that it does."""
+    if not (stored.tracked and _addresses(rule, stored.stack, stored.tracked)):
+        return False
+    if (finding := stored.finding) is None:
+        return True
+    inner = rule.path[len(finding.path) :]
+    values = (value for _, value in iter_matches(strip_fingerprints(finding.live), inner))
+    return rule.max_severity.is_at_least(finding.severity.highest_level) and any(
+        rule.matches_live(value) and not (inner and value is ABSENT) for value in values
+    )
+
+
+def _print_matches(
+    session: CommandSession, found: Sequence[StoredFinding], target: StoredFinding, options: Mapping[str, Any]
+) -> None:
+    groups = group_by(found, lambda item: _locate_rules(item) == _locate_rules(target))
+    matches = sorted(
+        ((item, item.tracked) for item in groups.get(True, ()) if item.tracked), key=lambda m: m[1].level.rank
+    )
+    levels = format_levels(tracked.level for _, tracked in matches) or "none"
+    effect = "that these rules hide" if options["withdraw"] else "that this rule would hide"
+    stacks = len({item.stack for item, _ in matches})
+    session.out.print_line(f"Findings {effect}, as of the last scans: {levels}, in {stacks:,} stack(s).")
+    rows = [
+        {
+            "severity": tracked.level,
+            "account": item.stack.account,
+            "region": item.stack.region,
+            "stack": item.stack.name,
+            "finding": f"{tracked.logical_id}:{tracked.path}",
+            "change": format_difference(item.finding) if item.finding else "",
+        }
+        for item, tracked in matches[:_MAX_ROWS]
+    ]
+    session.out.print_lines(format_table(_COLUMNS, rows))
+    if matches[_MAX_ROWS:]:
+        session.out.print_line(f"and {len(matches) - _MAX_ROWS:,} more")
+    for others in group_by(() if options["withdraw"] else groups.get(False, ()), _locate_rules).values():
+        first = others[0]
+        session.out.warn(
+            f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the command "
+            f"for {first.finding.id if first.finding else first.stack.description}."
+        )
+
+
+def _locate_rules(stored: StoredFinding) -> tuple[str, ...]:
+    """Return a value that is the same for the stacks that share a rule file."""
+    return tuple(stored.state_options.values()) if stored.stack.source is SourceKind.CDKD else ()

@@ -1,0 +1,307 @@
+"""The rule file at run time: exclusions, reminders, an invalid file, and the commands that edit it."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.handlers.alerts.memory_aws import ACCOUNT
+from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet, summarize
+from tests.handlers.alerts.watched_stack import IGNORE_FILE, IGNORE_GROUP, WatchedStack
+from tests.support.cli import CliResult, invoke_cli_without_capsys
+
+__all__ = ["fleet", "new_fleet"]
+
+FILE = "ignore.toml"
+BUCKETS = ("--control-bucket", "control")
+
+
+def exclude(stack: str, **patterns: str) -> bytes:
+    lines = "".join(f'{key} = "{value}"\n' for key, value in {"stack": stack, **patterns}.items())
+    return f'[[exclude]]\n{lines}reason = "being migrated"\n'.encode()
+
+
+def run(*arguments: str | Path) -> CliResult:
+    return invoke_cli_without_capsys(*map(str, arguments), *BUCKETS)
+
+
+def load_status() -> Any:
+    return json.loads(run("status", "--json").out)
+
+
+def list_findings() -> dict[str, Any]:
+    """Return the first open finding of each stack."""
+    return {row["stack"]: row["findings"][0] for row in load_status()["stacks"] if row.get("findings")}
+
+
+def list_messages(alerts: list[Any]) -> list[str]:
+    return [notice["message"] for alert in alerts for notice in alert.get("notices", ())]
+
+
+class TestExclusions:
+    @pytest.mark.parametrize(
+        ("pattern", "level"), [("Shop0", "critical"), ("Shop[1-3]", "high"), ("*", "critical")]
+    )
+    def test_announced_once_with_the_worst_finding(self, fleet: Shops, pattern: str, level: str) -> None:
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.edit("Shop1", VisibilityTimeout=5)
+        fleet.run()
+        fleet.account.objects[FILE] = exclude(pattern)
+        assert fleet.send_event("Shop5", "Queue") == [], "a scanner cannot rate an exclusion"
+        assert summarize(fleet.run() + fleet.run()) == [("notice", level, 1)]
+
+    def test_second_fleet_does_not_repeat_it(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = exclude("Shop0")
+        assert len(fleet.run()) == 1
+        fleet.table["name"] = "second"
+        assert (fleet.run(), fleet.account.response["totals"]["stacks"]) == ([], len(STACKS) - 1)
+
+    def test_stops_scans_and_reminders_and_keeps_ages(self, fleet: Shops) -> None:
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.run()
+        before = list_findings()["Shop0"]
+        fleet.account.objects[FILE] = exclude("Shop0")
+        fleet.run()
+        assert b"Shop0" not in fleet.account.objects["fleets/all/scans.json"], "it routes the change events"
+        assert fleet.run(25, is_scheduled=True) == []
+        status = load_status()
+        assert (status["exclusions"], status["unwatched"]) == (
+            [{"stack": "Shop0", "reason": "being migrated"}],
+            [],
+        )
+        assert "Shop0" not in [row["stack"] for row in status["stacks"]]
+        assert "Excluded: Shop0 (being migrated)" in run("status").out
+        assert b"being migrated" in fleet.account.objects["fleets/all/latest.html"]
+        del fleet.account.objects[FILE]
+        assert [alert.get("grouping") or alert["severity"] for alert in fleet.run()] == ["low", "reminder"]
+        assert list_findings()["Shop0"]["firstSeen"] == before["firstSeen"]
+
+    def test_edit_during_an_exclusion_alerts_in_the_run_after_it(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = exclude("*")
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.record_writes(sqs="SetQueueAttributes")
+        fleet.run(is_scheduled=True)
+        fleet.run(is_scheduled=True)
+        del fleet.account.objects[FILE]
+        assert summarize(fleet.run(is_scheduled=True)) == [("notice", "low", 1), ("drift", "critical", 1)]
+
+    def test_exclusion_between_two_runs_hides_nothing(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = exclude("Shop0")
+        fleet.edit("Shop0", Policy=PUBLIC)
+        assert summarize(fleet.send_event("Shop0", "Queue")) == [("drift", "critical", 1)]
+
+    def test_exclusion_that_cannot_be_recorded_does_not_apply(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE], fleet.account.fault = exclude("*"), "PutObject rules/"
+        fleet.edit("Shop0", Policy=PUBLIC)
+        assert summarize(fleet.run()) == [("drift", "critical", 1)]
+
+    def test_deleted_stack_is_reported_only_when_its_exclusion_ends(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = exclude("Shop0")
+        fleet.run()
+        del fleet.account.api.stacks["Shop0"]
+        assert fleet.run() == []
+        del fleet.account.objects[FILE]
+        assert [alert["kind"] for alert in fleet.run()] == ["notice", "fleet"]
+
+    @pytest.mark.parametrize(
+        ("patterns", "excluded"),
+        [
+            ({"account": ACCOUNT, "region": "us-*"}, 1),
+            ({"account": "222233334444"}, 0),
+            ({"region": "eu-*"}, 0),
+        ],
+    )
+    def test_account_and_region(self, new_fleet: Shops, patterns: dict[str, str], excluded: int) -> None:
+        new_fleet.account.objects[FILE] = exclude("Shop0", **patterns)
+        assert summarize(new_fleet.run()) == [("notice", "high", 1)]
+        assert new_fleet.account.response["totals"]["stacks"] == len(STACKS) - excluded
+
+    def test_listed_stack_is_still_scanned(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = exclude("*")
+        fleet.run()
+        fleet.edit("Shop0", Policy=PUBLIC)
+        assert summarize(fleet.account.scan("Shop0")) == [("drift", "critical", 1)]
+
+    def test_secret_in_the_reason_is_neither_sent_nor_stored(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", secret := "planted-secret-" * 3)
+        fleet.account.objects[FILE] = exclude("Shop0").replace(b"migrated", secret.encode())
+        alerts = fleet.run()
+        del fleet.account.objects[FILE]
+        assert alerts and secret not in repr((alerts, fleet.account.objects))
+
+
+class TestInvalidFile:
+    @pytest.mark.parametrize("has_versions", [True, False])
+    def test_one_alert_and_nothing_reopens(self, fleet: Shops, has_versions: bool) -> None:
+        fleet.subscribe("Shop2")
+        fleet.run()
+        fleet.subscribe(*STACKS)
+        fleet.account.objects[FILE] = RULE + exclude("Shop0")
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.run()
+        fleet.account.replace_object(FILE, RULE + b"expires = 3\n")
+        if not has_versions:
+            fleet.account.versions.clear()
+        (alert,) = fleet.send_event("Shop1", "Logs") + fleet.run() + fleet.run()
+        assert alert["subject"] == "HIGH [notice] ignore file: the stored file is invalid"
+        assert "ignore.toml:5" in alert["text"]
+        assert ("stays in force" in alert["text"]) is has_versions
+        fleet.subscribe("Shop1", destination="arn:aws:logs:us-east-1:999988887777:destination:copy")
+        assert [alert["kind"] for alert in fleet.run()] == ["accepted" if has_versions else "drift"]
+
+    def test_rules_of_a_deleted_file_do_not_return(self, stack: WatchedStack) -> None:
+        for body in (IGNORE_GROUP, None, b"[[ignore"):
+            stack.replace_object(IGNORE_FILE, body)
+        stack.live["Ssh"] = 1
+        assert [alert["kind"] for alert in stack.scan()] == ["notice", "drift"]
+
+    def test_revert_keeps_what_the_last_valid_version_ignores(self, stack: WatchedStack) -> None:
+        rule = b'[[ignore]]\nlogical_id = "Queue"\npath = "*"\nreason = "tuned"\n'
+        for body in (rule, b"\xff", rule + exclude("Shop")):
+            stack.replace_object(IGNORE_FILE, body)
+        stack.live["Queue"] = 5
+        result = invoke_cli_without_capsys("drift", "Shop", "--revert", "--yes")
+        assert "stays in force" in result.err and "ignore.toml:5: exclude: not allowed" in result.err
+        assert result.status == 0 and "othing to revert" in result.output
+        stack.versions.clear()
+        result = invoke_cli_without_capsys("drift", "Shop", "--revert", "--yes")
+        assert result.status == 1 and "reverts are refused" in result.err
+
+
+def test_only_longer_reminder_intervals_are_announced(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    stack.live["Ssh"] = 1
+    stack.objects[FILE] = b'[reminders]\nhigh = "1h"\n'
+    assert [alert["kind"] for alert in stack.scan()] == ["drift"]
+    stack.objects[FILE] = b'[reminders]\nhigh = "1h"\ncritical = "2d"\n'
+    stack.wait(5)
+    (alert,) = stack.scan() + stack.scan()
+    assert alert["severity"] == "high" and list_messages([alert])[0].endswith("from 4 to 48 hours")
+
+
+class TestRulesCommands:
+    @pytest.fixture
+    def file(self, new_fleet: Shops, tmp_path: Path) -> Path:
+        new_fleet.account.objects[FILE] = b"# ours\n" + RULE
+        (path := tmp_path / FILE).write_bytes(run("rules", "show").out.encode() + exclude("Shop0"))
+        return path
+
+    def test_store_shows_the_change_and_keeps_comments(self, new_fleet: Shops, file: Path) -> None:
+        assert '+stack = "Shop0"' in run("rules", "store", file).out
+        assert new_fleet.account.objects[FILE] == b"# ours\n" + RULE + exclude("Shop0")
+        assert "already has" in run("rules", "store", file).out
+
+    @pytest.mark.parametrize("other", [RULE, None])
+    def test_change_since_show_is_not_overwritten(self, new_fleet: Shops, file: Path, other: Any) -> None:
+        new_fleet.account.replace_object(FILE, other)
+        result = run("rules", "store", file)
+        assert (result.status, new_fleet.account.objects.get(FILE)) == (1, other)
+        assert "has changed since" in result.err
+
+    def test_change_during_the_command_is_not_overwritten(
+        self, new_fleet: Shops, file: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        def interleave(operation: str, _: Any) -> None:
+            new_fleet.account.objects |= {FILE: RULE} if operation == "PutObject" else {}
+
+        monkeypatch.setattr(new_fleet.account, "_check_fault", interleave)
+        assert (run("rules", "store", file).status, new_fleet.account.objects[FILE]) == (1, RULE)
+
+    def test_file_without_a_version_only_creates(self, new_fleet: Shops, file: Path) -> None:
+        file.write_bytes(RULE)
+        assert "does not name its version" in run("rules", "store", file).err
+        assert run("rules", "store", file, "--source", "cdkd").status == 0
+        assert new_fleet.account.objects[IGNORE_FILE] == RULE
+
+    @pytest.mark.parametrize("command", ["validate", "store"])
+    @pytest.mark.parametrize(
+        ("lines", "location"),
+        [
+            (b'[[exclude]]\nstack = "Shop"\n', ":5: exclude.0.reason"),
+            (b'[reminders]\n\nlow = "soon"\n', ":7: reminders.low"),
+            (b"[[exclude", "line 5"),
+            (b"\n# \xe9\n", ":6: not UTF-8"),
+        ],
+    )
+    def test_errors_have_the_line(self, file: Path, command: str, lines: bytes, location: str) -> None:
+        file.write_bytes(RULE + lines)
+        result = run("rules", command, file)
+        assert result.status == 1 and location in result.err
+
+
+class TestIgnoreCommand:
+    @staticmethod
+    def tag(fleet: Shops, *stacks: str) -> None:
+        for stack in stacks:
+            fleet.edit(stack, tags={"CostCenter": stack})
+
+    def test_tag_is_silenced_everywhere_with_one_low_message(self, fleet: Shops) -> None:
+        for name in STACKS[:3]:
+            self.tag(fleet, name)
+            assert len(fleet.run()) == 1
+        result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
+        assert "3 low, in 3 stack(s)" in result.out
+        self.tag(fleet, *STACKS)
+        alerts = fleet.account.scan("Shop0")
+        fleet.receive_alerts()
+        assert summarize(alerts + fleet.run()) == [("notice", "low", 1)]
+        assert list_findings() == {}
+
+    def test_narrow_rule_is_added_and_withdrawn_without_other_changes(self, fleet: Shops) -> None:
+        fleet.account.objects[FILE] = before = b"# ours\n" + RULE + b"\n# why\n" + exclude("Old")
+        fleet.edit("Shop0", "Shop1", VisibilityTimeout=5)
+        fleet.run()
+        finding = list_findings()["Shop0"]["id"]
+        fleet.account.fault = "GetQueueAttributes"
+        assert "in 1 stack(s)" in run("ignore", finding, "--reason", 'it\'s "tuned"', "--yes").out
+        assert "already has" in run("ignore", finding, "--reason", "again", "--yes").out
+        fleet.account.fault = ""
+        fleet.run()
+        assert [*list_findings()] == ["Shop1"]
+        result = run("ignore", finding, "--withdraw", "--yes")
+        assert "-logical_id = 'Queue'" in result.out and "in 1 stack(s)" in result.out
+        assert fleet.account.objects[FILE] == before
+        assert "No rule" in run("ignore", finding, "--withdraw", "--yes").err
+
+    def test_preview_has_findings_of_event_scans_with_the_same_value(self, fleet: Shops) -> None:
+        for stack, value in (("Shop0", 5), ("Shop1", 5), ("Shop2", 6)):
+            fleet.edit(stack, VisibilityTimeout=value)
+            fleet.send_event(stack, "Queue")
+        result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "tuned", "--all-stacks", "--yes")
+        assert "Shop1" in result.out and "Shop2" not in result.out
+
+    def test_nothing_is_stored_without_confirmation(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        self.tag(fleet, "Shop0")
+        fleet.run()
+        monkeypatch.setattr("driftwarden.cli.console.ConsoleOutput.prompt", lambda *_: "n\n")
+        assert run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing").status == 1
+        assert FILE not in fleet.account.objects
+
+    def test_withdraw_removes_each_matching_table_or_nothing(self, fleet: Shops) -> None:
+        fleet.subscribe("Shop0")
+        fleet.run()
+        finding = list_findings()["Shop0"]["id"]
+        other = b"# next\n" + RULE + b'stack = "Shop1"\n'
+        fleet.account.objects[FILE] = RULE + b'[ignore.fields]\nfilterPattern = ""\n' + other + RULE
+        assert run("ignore", finding, "--withdraw", "--yes").status == 0
+        assert fleet.account.objects[FILE] == other
+        fleet.account.objects[FILE] = inline = b'# a\nignore = [{ type = "*", path = "*", reason = "all" }]\n'
+        assert "yourself" in run("ignore", finding, "--withdraw", "--yes").err
+        assert fleet.account.objects[FILE] == inline
+
+    def test_rule_of_a_cdkd_stack_goes_to_its_state_bucket(self, stack: WatchedStack) -> None:
+        stack.live["Ssh"] = 1
+        stack.scan()
+        assert run("ignore", list_findings()["Shop"]["id"], "--reason", "bastion", "--yes").status == 0
+        assert FILE not in stack.objects and b"bastion" in stack.objects[IGNORE_FILE]
+        assert stack.scan()[0]["severity"] == "critical"
+        assert list_findings() == {}
