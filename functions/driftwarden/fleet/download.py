@@ -40,7 +40,7 @@ def download_pages(report: FleetReport, reports: ReportBucket, directory: Path) 
         urls = {row.report_key: path for row, path in zip(report.stacks, paths, strict=True)}
     (directory / "index.json").write_bytes(report.to_json_bytes())
     index = directory / "index.html"
-    index.write_bytes(render_fleet_page(report, lambda key: urls[key]))
+    index.write_bytes(render_fleet_page(report, lambda key: urls.get(key, "")))
     return index
 
 

@@ -1,36 +1,61 @@
-"""The fleet report as a self-contained HTML page, most severe findings first."""
+"""The fleet report as a self-contained HTML page, with identical findings grouped."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_age
+from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.fleet.report import GOOD, LEVELS, FleetReport
-from driftwarden.reports.next_steps import format_revert_request
+from driftwarden.core.model import SeverityLevel
+from driftwarden.fleet.report import GOOD, LEVELS, FindingRow, FleetReport, StackRow
+from driftwarden.reports.sentence import remove_details
 
 MAX_ROWS: Final = 1_000
-"""Rows per table. It keeps the page responsive in a browser. The JSON report has all rows."""
+"""Groups per severity, and entries per other list. It keeps the page responsive in a browser. The JSON report has all of them."""
+_MAX_FINDINGS: Final = 10_000
+_MAX_EXAMPLES: Final = 10
+"""If a page has more than `_MAX_FINDINGS`, each group lists only this many."""
+
+
+class _Group(NamedTuple):
+    """Findings with the same severity, sentence and live value, oldest first."""
+
+    finding: FindingRow
+    members: list[tuple[StackRow, FindingRow]]
+    stacks: int
+    accounts: list[str]
 
 
 def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> bytes:
     """Render a fleet report as UTF-8 HTML.
 
     Args:
-        report: The report. Only its first `MAX_ROWS` findings, suppressions and stacks are listed.
-        get_url: Converts a row's `report_key` to a link.
+        report: The report. The page counts the entries that it has no room for.
+        get_url: Converts a `report_key` to a link, or to "" if there is none.
     """
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 
+    findings, suppressed = report.list_findings(), report.list_findings(suppressed=True)
     return render_page(
         "fleet.html.j2",
         report=report,
+        findings=findings,
+        counts=Counter(finding.severity for _, finding in findings),
+        groups=_group_findings(findings),
+        suppressed_count=len(suppressed),
+        suppressed=_group_findings(suppressed),
         max_rows=MAX_ROWS,
+        max_members=_MAX_FINDINGS if len(findings) + len(suppressed) <= _MAX_FINDINGS else _MAX_EXAMPLES,
+        remove_details=remove_details,
+        severities=list(SeverityLevel),
         levels=LEVELS,
         good=GOOD,
         get_url=get_url,
@@ -38,9 +63,24 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
         find_tool=find_managing_tool,
         format_age=partial(format_age, now=report.generated_at),
         format_command=format_cli_command,
+        format_count=format_count,
         format_coverage=_format_coverage,
-        format_revert_request=format_revert_request,
     )
+
+
+def _group_findings(pairs: Sequence[tuple[StackRow, FindingRow]]) -> list[_Group]:
+    """Return the groups by severity, and then the largest first."""
+    identical = group_by(pairs, lambda pair: (pair[1].severity, pair[1].summary, pair[1].variant))
+    groups = (
+        _Group(
+            finding=members[0][1],
+            members=members,
+            stacks=len({stack.stack_id for stack, _ in members}),
+            accounts=sorted({stack.account for stack, _ in members}),
+        )
+        for members in identical.values()
+    )
+    return sorted(groups, key=lambda group: (group.finding.severity.rank, -len(group.members)))
 
 
 def _format_coverage(checked: int | None, resources: int | None) -> str:

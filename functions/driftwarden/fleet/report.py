@@ -29,13 +29,20 @@ from driftwarden.reports.history.model import (
     LastScan,
     TrackedFinding,
 )
+from driftwarden.reports.storage.keys import build_html_key, build_report_key
 from driftwarden.version import __version__
 
 
 class FindingRow(ExtensibleModel):
-    """An open or suppressed finding, without its values.
+    """An open or suppressed finding.
 
     Attributes:
+        summary: One sentence about what was found.
+        reason: Why it has its severity.
+        excerpts: The `path` of the part that differs, and its `expected` and `live` value as shortened,
+            redacted JSON. An absent value is omitted. Empty for a deletion, and if 0.3.0 last reported it.
+        variant: Equal for findings with the same path and live value, apart from their own names.
+        report_key: Key of the page of the last scan that reported it, unless that is the stack's `reportKey`.
         state: Its lifecycle state. `unknown` means that the last scan could not check it.
         author: Who made the edit, according to CloudTrail, with any doubt: `possibly ann or bob`.
         request: The open revert request. Only `driftwarden status` sets it.
@@ -52,6 +59,11 @@ class FindingRow(ExtensibleModel):
     type: str = ""
     construct_path: str = ""
     rule: str = ""
+    summary: str = ""
+    reason: str = ""
+    excerpts: dict[str, str] = Field(default={})
+    variant: str = ""
+    report_key: str = ""
     first_seen: str
     author: str = ""
     revertible: bool = True
@@ -248,6 +260,9 @@ def build_row(history: FindingHistory) -> StackRow:
 
 
 def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
+    page = finding.scan_id and build_html_key(
+        build_report_key(history.stack_id, finding.last_seen, finding.scan_id)
+    )
     return FindingRow(
         id=history.get_id(finding),
         severity=finding.level,
@@ -257,6 +272,11 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
         type=finding.type,
         construct_path=finding.construct_path,
         rule=finding.rule,
+        summary=finding.description,
+        reason=finding.reason,
+        excerpts=finding.excerpts,
+        variant=finding.type and (finding.variant or finding.digest),
+        report_key="" if history.last_scan and page == history.last_scan.report_key else page,
         first_seen=finding.first_seen,
         author=finding.who.summary if finding.who else "",
         revertible=finding.revertible and bool(finding.type),

@@ -28,20 +28,12 @@ from driftwarden.reports.formats.csv import render_table
 from driftwarden.reports.history.event import FindingEvent
 from driftwarden.reports.storage.s3 import ReportBucket
 
-_TEXT_COLUMNS: Final = (
-    "severity",
-    "id",
-    "age",
-    "status",
-    "account",
-    "region",
-    "stack",
-    "finding",
+_FIRST_COLUMNS: Final = ("severity", "id", "age", "status", "account", "region", "stack", "finding")
+_TEXT_COLUMNS: Final = (*_FIRST_COLUMNS, "summary", "author", "detail")
+_CSV_COLUMNS: Final = (
+    *_FIRST_COLUMNS,
     "author",
     "detail",
-)
-_CSV_COLUMNS: Final = (
-    *_TEXT_COLUMNS,
     "source",
     "owner",
     "logicalId",
@@ -49,6 +41,10 @@ _CSV_COLUMNS: Final = (
     "rule",
     "firstSeen",
     "scannedAt",
+    "summary",
+    "reason",
+    "expected",
+    "live",
 )
 
 
@@ -181,6 +177,9 @@ def _iter_cells(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iter
             "age": format_age(finding.first_seen, report.generated_at),
             "status": finding.status,
             "finding": finding.location,
+            "summary": finding.summary,
+            "reason": finding.reason,
+            **finding.excerpts,
             "author": finding.author,
             "detail": finding.request or finding.suppression or (f"managed by {tool.name}" if tool else ""),
             "logicalId": finding.logical_id,

@@ -69,7 +69,7 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
     return {
         "schemaVersion": document.schema_version,
         "kind": summary.kind,
-        "headline": shorten(summary.format_headline(), _MAX_NAME_LENGTH),
+        "headline": shorten(summary.headline.format(), _MAX_NAME_LENGTH),
         "stack": shorten(document.stack, _MAX_NAME_LENGTH),
         "region": shorten(document.region, _MAX_NAME_LENGTH),
         "source": document.source.value,

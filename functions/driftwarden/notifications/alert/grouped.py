@@ -23,12 +23,14 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel
 from driftwarden.notifications.alert.content import build_finding_fields
 from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, format_subject
+from driftwarden.notifications.alert.summary import Headline
 from driftwarden.notifications.alert.text import format_change
 from driftwarden.notifications.causes import Cause, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingHistory
+from driftwarden.reports.sentence import remove_details
 from driftwarden.reports.storage.location import ReportLocation
 
 _KINDS: Final = ("drift", "failed", "incomplete", "accepted", "notice", "undelivered", "ended")
@@ -85,6 +87,7 @@ def _build_with_limit(message: Message, context: FleetContext, limit: int) -> Al
     ranked = sorted(
         ((rank, update) for group in groups for rank, update in enumerate(group)), key=lambda p: p[0]
     )
+    headline = _build_headline(message, groups)
     payload = {
         "schemaVersion": 3,
         **{name: value for name, value in attributes.items() if isinstance(value, str)},
@@ -92,7 +95,7 @@ def _build_with_limit(message: Message, context: FleetContext, limit: int) -> Al
         "repeat": message.grouping == "reminder",
         "grouping": message.grouping or "cause",
         "fleet": context.fleet,
-        "headline": _format_headline(message, groups),
+        "headline": headline.format(),
         "stackCount": len(_list_stacks(message.updates)),
         "updateCount": len(message.updates),
         "causes": [_build_cause_fields(group) for group in groups[:limit]],
@@ -104,7 +107,7 @@ def _build_with_limit(message: Message, context: FleetContext, limit: int) -> Al
     label = message.grouping if message.grouping in ("inventory", "reminder") else attributes["kind"]
     level = attributes.get("severity") or ("info" if payload["change"] == "resolved" else "warning")
     return Alert(
-        subject=format_subject(str(level), str(label), context.fleet, str(payload["headline"])),
+        subject=format_subject(str(level), str(label), context.fleet, headline),
         text="\n".join((*lines, "", *steps, f"Report: {context.page.console_url}")),
         json=dumps(payload).decode(),
         attributes=attributes,
@@ -157,11 +160,19 @@ def _format_heading(group: Sequence[Update]) -> str:
     return f"{level}: {_format_topic(cause)} in {_format_scope(group)}{variants}{suffix}.{named}"
 
 
-def _format_headline(message: Message, groups: Sequence[Sequence[Update]]) -> str:
+def _build_headline(message: Message, groups: Sequence[Sequence[Update]]) -> Headline:
+    """Start with the rarest finding of the most severe cause. It speaks for the others only if they agree."""
+    first, scope = groups[0][0], f" in {_format_scope(message.updates)}"
+    if first.finding and first.cause.kind == "drift":
+        text = remove_details(first.finding.description)
+        is_uniform = not groups[1:] and all(
+            update.finding and remove_details(update.finding.description) == text for update in groups[0]
+        )
+        return Headline(text, counts=scope if is_uniform else f", {len(message.updates) - 1:,} more,{scope}")
     if len(groups) == 1:
-        return f"{_format_topic(groups[0][0].cause)} in {_format_scope(groups[0])}"
+        return Headline(_format_topic(first.cause), counts=scope)
     noun = "finding" if message.grouping in ("inventory", "reminder") else "update"
-    return f"{format_count(len(message.updates), noun)} in {_format_scope(message.updates)}"
+    return Headline(format_count(len(message.updates), noun), counts=scope)
 
 
 def _iter_examples(message: Message, context: FleetContext, examples: Sequence[Update]) -> Iterator[str]:
@@ -271,7 +282,7 @@ def _build_update_fields(update: Update) -> dict[str, Any]:
     fields = {"stack": history.stack, "region": history.region, "account": history.account}
     if finding:
         fields |= {"id": history.get_id(finding), "logicalId": finding.logical_id, "type": finding.type}
-        fields |= {"path": finding.path, "state": finding.state.value}
+        fields |= {"path": finding.path, "state": finding.state.value, "summary": finding.description}
     if isinstance(update.item, Notice):
         fields["message"] = update.item.message
     severity = {"level": update.cause.level.value, **({"reason": finding.reason} if finding else {})}

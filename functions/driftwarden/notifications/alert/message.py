@@ -12,6 +12,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.content import AlertContext, build_alert_content
+from driftwarden.notifications.alert.summary import AlertSummary, Headline
 from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.reports.document import ScanReport
 
@@ -51,8 +52,11 @@ def build_alert(document: ScanReport, context: AlertContext) -> Alert:
     # The accounts of a fleet often have stacks of the same name.
     is_remote = document.scanner and document.scanner.account != document.account
     location = f"{document.account} {document.region}" if is_remote else document.region
+    headline = AlertSummary(document, context.changes).headline
     return fit_to_sns_limit(
-        lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit), location),
+        lambda limit: _build_from_payload(
+            build_alert_content(document, context, limit=limit), headline, location
+        ),
         _LIST_LIMITS,
     )
 
@@ -71,11 +75,10 @@ def fit_to_sns_limit(build: Callable[[int], Alert], limits: Sequence[int]) -> Al
     return candidate
 
 
-def _build_from_payload(payload: dict[str, Any], location: str) -> Alert:
+def _build_from_payload(payload: dict[str, Any], headline: Headline, location: str) -> Alert:
     level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
-    headline = payload["headline"] + (
-        " (unchanged)" if payload["repeat"] and payload["kind"] != "drift" else ""
-    )
+    if payload["repeat"] and payload["kind"] != "drift":
+        headline = headline._replace(counts=f"{headline.counts} (unchanged)")
     return Alert(
         subject=format_subject(level, payload["kind"], payload["stack"], headline, location),
         text=format_alert_text(payload),
@@ -88,8 +91,8 @@ def _build_from_payload(payload: dict[str, Any], location: str) -> Alert:
     )
 
 
-def format_subject(level: str, kind: str, name: str, summary: str, location: str = "") -> str:
-    """Format `HIGH [drift] Shop us-east-1: Orders drifted` as ASCII, within the length that SNS allows.
+def format_subject(level: str, kind: str, name: str, summary: Headline | str, location: str = "") -> str:
+    """Format `HIGH [drift] Shop us-east-1: the table was deleted` as ASCII, within the length that SNS allows.
 
     Args:
         level: A severity, or `error`, `warning` or `info`.
@@ -102,9 +105,10 @@ def format_subject(level: str, kind: str, name: str, summary: str, location: str
     head, place = f"{level.upper()} [{kind}] ", f" {location}: " if location else ": "
     name = _NESTED_STACK_NAME.sub(r"\1", name)
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
-    name = shorten_middle(name, max(room - len(summary), _MIN_NAME_LENGTH))
+    headline = Headline(summary) if isinstance(summary, str) else summary
+    name = shorten_middle(name, max(room - len(headline.text + headline.counts), _MIN_NAME_LENGTH))
     return (
-        escape_controls(f"{head}{name}{place}{summary}")
+        escape_controls(f"{head}{name}{place}{headline.format(room - len(name))}")
         .encode("ascii", "replace")
         .decode()[:MAX_SUBJECT_LENGTH]
     )

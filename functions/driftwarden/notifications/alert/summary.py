@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Literal, TypeAlias
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.construct_paths import shorten_path
@@ -20,12 +20,39 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.display import format_levels, sort_findings
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
+from driftwarden.reports.history.model import COVERAGE_GAP_ID, SUPPRESSED_STATES, FindingState, TrackedFinding
 from driftwarden.reports.next_steps import NextStep, StackCommands
+from driftwarden.reports.sentence import remove_details, summarize_finding
 
 AlertKind: TypeAlias = Literal[
     "drift", "incomplete", "failed", "destroyed", "accepted", "notice", "ended", "resolved"
 ]
+_MIN_TEXT_LENGTH: Final = 16
+
+
+class Headline(NamedTuple):
+    """The end of a subject, such as `the table was deleted (Orders), 2 more`.
+
+    Attributes:
+        resource: Follows `text` in parentheses, if there is room.
+        counts: What else the alert is about. `text` is cut before it.
+    """
+
+    text: str
+    resource: str = ""
+    counts: str = ""
+
+    def format(self, limit: int = 255) -> str:
+        """Join the parts within `limit` characters. A text that is too long is cut after a word."""
+        room = max(limit - len(self.counts), _MIN_TEXT_LENGTH)
+        text = f"{self.text} ({self.resource})" if self.resource else self.text
+        if len(text) > room:
+            text = (
+                self.text
+                if len(self.text) <= room
+                else f"{self.text[: room - 2].rsplit(' ', 1)[0][: room - 3]}..."
+            )
+        return text + self.counts
 
 
 @dataclass(frozen=True)
@@ -106,18 +133,32 @@ class AlertSummary:
             *((finding.state.value, finding) for finding in changes.ended),
         ]
 
-    def format_headline(self) -> str:
-        """Format the end of the subject, such as `Orders drifted` or `2 drifted, 1 resolved`."""
+    @cached_property
+    def headline(self) -> Headline:
+        """The sentence of the most severe open or accepted finding, or else what happened."""
         if error := self.document.error:
-            return "no longer exists" if self.document.destroyed else error.error_class
+            return Headline("no longer exists" if self.document.destroyed else error.error_class)
+        counts = Counter(word for word, _ in self.items)
+        findings = ((word, item) for word, item in self.items if isinstance(item, TrackedFinding))
+        live = [(word, item) for word, item in findings if item.is_open or item.state in SUPPRESSED_STATES]
+        if live:
+            word, finding = min(live, key=lambda pair: (pair[1].level.rank, pair[0] == "still open"))
+            others = counts - Counter([word])
+            rest = "".join(f", {n:,} {'more' if other == word else other}" for other, n in others.items())
+            text = ("" if word == "drifted" else f"{word}: ") + remove_details(self._describe(finding))
+            return Headline(text, _format_name(finding), rest)
         word, item = self.items[0] if len(self.items) == 1 else ("", None)
         if isinstance(item, TrackedFinding) and not item.type:
-            return item.end_reason
+            return Headline(item.end_reason)
         if item and not isinstance(item, Notice):
-            name = shorten_path(item.construct_path) or item.logical_id
-            return f"{shorten_middle(name, 30)} {word}"
-        counts = Counter(word for word, _ in self.items)
-        return ", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked"
+            return Headline(f"{_format_name(item)} {word}")
+        return Headline(", ".join(f"{n:,} {word}" for word, n in counts.items()) or "not fully checked")
+
+    def _describe(self, finding: TrackedFinding) -> str:
+        """The history drops the sentence of a finding that closes, but the report has an accepted one."""
+        candidates = () if finding.summary else self.document.findings
+        reported = next((f for f in candidates if self.document.get_key(f) == finding.key), None)
+        return summarize_finding(reported) if reported else finding.description
 
     def list_notes(self) -> list[str]:
         """List the lines about what else the stack has, and about the conditions of the scan."""
@@ -177,3 +218,7 @@ class AlertSummary:
             yield NextStep(f"The scanner's log has the details under {document.scan_id}")
         if scanner and scanner.target and not document.destroyed:
             yield NextStep("Scan again", format_cli_command(scanner.deployment, "scan", scanner.target))
+
+
+def _format_name(item: TrackedFinding | ResourceResult) -> str:
+    return shorten_middle(shorten_path(item.construct_path) or item.logical_id, 30)

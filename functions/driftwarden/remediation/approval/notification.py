@@ -145,11 +145,16 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     verified = verification.resources if verification else []
     summary = _SUBJECTS[outcome.ending]
     level = _LEVELS.get(outcome.ending, "warning")
-    if remaining:
-        level = remaining[0].severity
-        summary += f", {len(remaining):,} still drifted"
-        if outcome.ending is RunStatus.REVERTED and "removals" in (outcome.scope or {}):
-            summary = f"{format_count(len(remaining), 'finding')} left out, the rest reverted"
+    requested = (outcome.scope or {}).get("findings")
+    missed = [entry for entry in remaining if requested is None or entry.id in requested]
+    if missed:
+        level = missed[0].severity
+        summary += f", {len(missed):,} still drifted"
+        if outcome.ending is RunStatus.REVERTED:
+            summary = f"{format_count(len(missed), 'finding')} left out, the rest reverted"
+    elif remaining:
+        # They have alerts of their own, so they do not make a successful revert urgent.
+        summary += f", {format_count(len(remaining), 'other finding')} open"
     if nested := verification.nested_stacks if verification else []:
         summary += f", {len(nested):,} nested stack(s) not reverted"
     if steps := outcome.follow_ups:

@@ -35,6 +35,7 @@ COLUMNS: Final = (
     "constructPath",
     "stackSource",
     "id",
+    "summary",
 )
 # Characters that start a spreadsheet formula, including full-width forms (OWASP, "CSV Injection").
 _FORMULA_PREFIX: Final = r"[=+\-@\t\r\n\0\uff1d\uff0b\uff0d\uff20]"

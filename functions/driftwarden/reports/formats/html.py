@@ -27,6 +27,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.value_diff import format_diff_side
 from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.reports.next_steps import StackCommands
+from driftwarden.reports.sentence import summarize_finding
 
 _EXPECTED_LABELS: Final = {
     Source.TEMPLATE: "Template",
@@ -55,9 +56,9 @@ def render(
         "report.html.j2",
         index_url=index_url,
         other_findings=[
-            f"{finding.level.value}: {finding.logical_id} {finding.path}"
+            (finding, finding.get_id(first.stack_id))
             for finding in open_findings
-            if finding.type and finding.key not in shown
+            if first and finding.type and finding.key not in shown
         ],
         names=_format_title(scans),
         account=first.account if first else "",
@@ -107,6 +108,7 @@ def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     steps = StackCommands.from_scan_report(scan).iter_remediation_steps([finding])
     return {
         "finding": finding,
+        "summary": summarize_finding(finding),
         "key": scan.get_key(finding),
         "age": _format_age(finding.status) if finding.status else "",
         "actor": format_actor(finding),
@@ -128,10 +130,10 @@ def _build_diff(finding: Finding) -> Iterator[dict[str, Any]]:
         yield {
             "name": label,
             "marker": "-",
-            "css_class": "removed",
+            "css_class": "expected",
             "lines": format_diff_side(expected, live),
         }
-    yield {"name": "Live", "marker": "+", "css_class": "added", "lines": format_diff_side(live, expected)}
+    yield {"name": "Live", "marker": "+", "css_class": "live", "lines": format_diff_side(live, expected)}
 
 
 def _format_age(status: FindingStatus) -> str:

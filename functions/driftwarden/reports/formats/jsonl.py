@@ -11,6 +11,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.records import dump_record
+from driftwarden.reports.sentence import summarize_finding
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:
@@ -33,6 +34,7 @@ def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
             **stack,
             **dump_record(finding),
             **scan.get_identifiers(finding),
+            "summary": summarize_finding(finding),
             "severity": finding.severity.level.value,
             "reason": finding.severity.reason,
             "rule": finding.severity.rule,

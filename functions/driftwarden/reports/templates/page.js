@@ -2,24 +2,32 @@
 (function () {
   const form = document.getElementById("filter");
   if (!form) { return; }
-  const rows = Array.from(document.querySelectorAll("tr[data-level]"));
+  const rows = Array.from(document.querySelectorAll("[data-level]"));
+  const groups = Array.from(document.querySelectorAll(".group, .severity, .examples"));
   const shown = document.getElementById("shown");
   function apply() {
     const text = form.elements.text.value.trim().toLowerCase();
     const level = form.elements.level.value;
     const type = form.elements.type.value;
+    const isFiltered = Boolean(text || level || type);
     let count = 0;
     for (const row of rows) {
+      const title = row.closest(".group")?.firstElementChild.firstElementChild.textContent ?? "";
       const matches = (!level || row.dataset.level === level) && (!type || row.dataset.type === type)
-        && (!text || row.textContent.toLowerCase().includes(text));
+        && (!text || (title + " " + row.textContent).toLowerCase().includes(text));
       row.hidden = !matches;
       count += matches ? 1 : 0;
     }
-    shown.textContent = count + " of " + rows.length + " shown";
+    for (const group of groups) {
+      group.hidden = !group.querySelector("[data-level]:not([hidden])");
+      if (isFiltered && (count <= 100 || group.matches(".severity"))) { group.open = true; }
+    }
+    shown.textContent = isFiltered ? count + " of " + rows.length + " rows match" : "";
   }
   function reveal() {
     const target = location.hash ? document.getElementById(location.hash.slice(1)) : null;
     if (target && target.hidden) { form.reset(); apply(); }
+    if (target && target.matches("details")) { target.open = true; }
     if (target) { target.scrollIntoView(); }
   }
   form.hidden = false;
