@@ -46,7 +46,10 @@ class TestCompletedScan:
         assert harness.report(LATEST)["scanId"] == "request-1"
         assert harness.report(LATEST)["account"] == "123456789012"
         (alert,) = harness.alerts()
-        assert alert["Subject"] == "HIGH [drift] Shop us-east-1: Bucket drifted"
+        assert (
+            alert["Subject"]
+            == "HIGH [drift] Shop us-east-1: Status changed from Enabled to Suspended (Bucket)"
+        )
         assert response["report"] in json.loads(alert["Message"])["report"]["uri"]
 
     def test_metrics_have_account_region_and_stack_dimensions(

@@ -39,7 +39,7 @@ from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
 
 MAX_BYTES_PER_ACCOUNT: Final = 48 * 2**20
-"""About 50,000 findings. Without a limit, one account could exhaust the memory and stop all alerts."""
+"""About 40,000 findings. Without a limit, one account could exhaust the memory and stop all alerts."""
 _MAX_WORKERS: Final = 16
 _STATE_BUCKET_PREFIX: Final = "cdkd-state-"
 """Prefix of cdkd's default state bucket names."""

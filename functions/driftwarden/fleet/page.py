@@ -18,7 +18,7 @@ from driftwarden.fleet.report import GOOD, LEVELS, FindingRow, FleetReport, Stac
 from driftwarden.reports.sentence import remove_details
 
 MAX_ROWS: Final = 1_000
-"""Groups per severity, and entries per other list. It keeps the page responsive in a browser. The JSON report has all of them."""
+"""Groups per severity, and entries per other list. It keeps the page responsive in a browser."""
 _MAX_FINDINGS: Final = 10_000
 _MAX_EXAMPLES: Final = 10
 """If a page has more than `_MAX_FINDINGS`, each group lists only this many."""

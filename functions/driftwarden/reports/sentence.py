@@ -27,14 +27,15 @@ _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _END_OF_CLAUSE: Final = re.compile(r"[;:] | \(")
 _VAGUE_RULES: Final = frozenset({"", "G3", "G5", "A-NARROW", "B-SCALE", "B-TUNE", "C-TAGABAC", "C-TEXT"})
 """Their reasons say less than the change itself."""
-_COMPLETIONS: Final = {
+_REWORDINGS: Final = {
+    "another AWS account gets access, receives data or supplies code": "an untrusted AWS account was added",
     "admin port open to the internet": "an admin port is open to the internet",
     "high-risk port open to the internet": "a high-risk port is open to the internet",
     "port open to the internet": "a port is open to the internet",
     "service reachable from the internet": "a web port is open to the internet",
     "reachable from the internet": "the resource is reachable from the internet",
 }
-"""Sentences for the reasons that have no verb."""
+"""Sentences for the reasons that have no verb, or are too long for a subject."""
 _PROTOCOLS: Final = {"tcp": "", "6": "", "udp": "UDP ", "17": "UDP "}
 _PUBLIC_PORT_RULES: Final = ("P-SG-ADMIN", "P-SG-RISK", "P-SG-WEB", "P-SG-OTHER")
 
@@ -120,7 +121,7 @@ def _format_reason(rule: str, reason: str) -> str:
         return ""
     if rule.startswith("ADD-"):
         clause = clause[:1].lower() + clause[1:].replace(", open to", ", and it is open to")
-    return escape_controls(_COMPLETIONS.get(clause, clause))
+    return escape_controls(_REWORDINGS.get(clause, clause))
 
 
 def _describe_deletion(resource_type: str) -> str:

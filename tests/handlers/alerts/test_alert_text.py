@@ -60,15 +60,28 @@ def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
     stack.scan()
     stack.wait(4)
     alert, subject, email = scan(stack)
-    assert (alert["repeat"], subject) == (True, "CRITICAL [drift] Shop us-east-1: Group still open")
+    assert (alert["repeat"], subject) == (
+        True,
+        "CRITICAL [drift] Shop us-east-1: still open: port 22 is open to the internet (Group)",
+    )
     assert f"Seen since {alert['unchangedSince']}" in email
+
+
+def test_subject_has_the_most_severe_of_several_findings(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 5
+    assert scan(stack)[1].endswith("us-east-1: port 22 is open to the internet (Group), 1 more")
 
 
 def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStack) -> None:
     stack.scan()
+    medium = "MEDIUM [drift] Shop us-east-1: "
     for edit, event, subject in (
-        ({"Queue": 5}, {}, "MEDIUM [drift] Shop us-east-1: Queue drifted"),
-        ({"Queue": 6}, {"only": "Queue"}, "MEDIUM [drift] Shop us-east-1: Queue changed again"),
+        ({"Queue": 5}, {}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
+        (
+            {"Queue": 6},
+            {"only": "Queue"},
+            f"{medium}changed again: VisibilityTimeout changed from 30 to 6 (Queue)",
+        ),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
         ({}, {"fault": "GetQueueAttributes"}, "WARNING [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
@@ -93,7 +106,8 @@ def test_acceptance_is_announced_with_its_terms(
     expiry = ("--expires", "2099-01-31") if is_known else ()
     stack.accept("Ssh", "--reason", "vendor access", *expiry)
     alert, subject, email = scan(stack)
-    assert (subject, alert["change"]) == ("CRITICAL [accepted] Shop us-east-1: Group accepted", "accepted")
+    assert subject == "CRITICAL [accepted] Shop us-east-1: accepted: port 22 is open to the internet (Group)"
+    assert alert["change"] == "accepted"
     until = "until 2099-01-31" if is_known else "with no expiry"
     assert re.search(rf'Accepted by {CALLER} at \S+, {until}: "vendor access"', email)
     assert "CRITICAL, not fixed: " in email

@@ -71,7 +71,7 @@ class TestGrouping:
         group, lone = fleet.run()
         assert (
             group["subject"]
-            == "CRITICAL [drift] all: Logs::LogGroup SubscriptionFilters in 6 stacks of 1 account"
+            == "CRITICAL [drift] all: an untrusted AWS account was added in 6 stacks of 1 account"
         )
         assert group["text"].count("destinationArn") == 1, "the stacks have the same value"
         assert ("Shop0, us-east-1" in group["text"], "and 1 more stack." in group["text"]) == (True, True)
@@ -368,7 +368,9 @@ class TestInventory:
         return alert
 
     def test_first_run_sends_one_message_without_a_revert(self, inventory: Alert, new_fleet: Shops) -> None:
-        assert inventory["subject"] == "CRITICAL [inventory] all: 4 findings in 4 stacks of 1 account"
+        assert inventory["subject"] == (
+            "CRITICAL [inventory] all: 4 findings in 4 stacks, such as: an untrusted AWS account was added"
+        )
         expected = (
             "watches 6 stacks of 1 account",
             "3 critical, 1 medium",

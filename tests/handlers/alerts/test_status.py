@@ -41,11 +41,11 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     stack.scan(owner="team-shop")
     stack.wait(30)
     _, critical, medium, *_ = map(str.split, run_status().splitlines())
-    assert (critical[0], critical[2], medium[0], medium[-1]) == (
+    assert (critical[0], critical[2], medium[0], " ".join(medium[7:])) == (
         "critical",
         "1d",
         "medium",
-        "Queue:VisibilityTimeout",
+        "Queue:VisibilityTimeout VisibilityTimeout changed from 30 to 90",
     )
     assert (
         list_rows("--severity", "high", column="id") == list_rows(critical[1], column="id") == [critical[1]]
@@ -65,7 +65,7 @@ def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack
     assert "vendor; =1+1" in run_status("--format", "html")
 
 
-def test_page_offers_the_revert_through_the_gate(
+def test_stack_page_offers_the_revert_through_the_gate(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack.live["Queue"] = 90
@@ -74,7 +74,23 @@ def test_page_offers_the_revert_through_the_gate(
         stack.scan()
         command = f"driftwarden revert request {list_rows(column='id')[0]}"
         pages = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")]
-        assert (command in run_status("--format", "html"), command in pages[-1]) == (has_gate, has_gate)
+        assert (command in pages[-1]) == has_gate
+
+
+def test_every_format_says_what_happened(stack: WatchedStack) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.scan()
+    for name in ("text", "csv", "json", "html"):
+        assert "port 22 is open to the internet" in run_status("--format", name)
+    assert (list_rows(column="expected"), list_rows(column="live")[1]) == (["", "30"], "90")
+
+
+def test_finding_of_a_partial_scan_links_to_the_page_that_shows_it(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 90
+    stack.scan(only="Queue")
+    ((finding,),) = (row["findings"] for row in json.loads(run_status("--json"))["stacks"])
+    assert finding["id"] in stack.objects[finding["reportKey"]].decode()
+    assert finding["reportKey"].replace("/", "%2F") in run_status("--format", "html")
 
 
 def test_summary_saves_the_reads_until_a_partial_scan_changes_the_stack(stack: WatchedStack) -> None:
@@ -134,6 +150,7 @@ def test_reads_the_bucket_of_the_first_release(stack: WatchedStack) -> None:
     stack.objects = load_objects("0.3.0", "cdkd")
     statuses = list_rows("--all")
     assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
+    assert list_rows(column="summary")[1:] == ["CodeSha256 drifted", "tag Cost drifted"]
 
 
 def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

@@ -48,6 +48,13 @@ def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     ]
 
 
+def test_successful_revert_is_not_announced_with_the_severity_of_another_finding(gate: Any) -> None:
+    add_public_policy(gate)
+    subject, outcome = run_revert(gate, findings=[get_id("Orders")])
+    assert subject == "INFO [revert] Shop 123456789012 us-east-1: reverted, 1 other finding open"
+    assert [entry["severity"] for entry in outcome["stillDrifted"]] == ["critical"]
+
+
 def test_request_with_removals_leaves_no_drift(gate: Any) -> None:
     add_public_policy(gate)
     _, outcome = run_revert(gate, removals=True)

@@ -15,6 +15,7 @@ from driftwarden.core.findings import DriftPolicy, Kind
 from driftwarden.core.model import NotComparedCause, Outcome, SecretText, StackRef
 from driftwarden.notifications.alert.content import AlertContext
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, build_alert, format_subject
+from driftwarden.notifications.alert.summary import Headline
 from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.reports.document import ScannerInfo, ScanReport
 from driftwarden.reports.storage.location import ReportLocation
@@ -58,7 +59,7 @@ class TestDrift:
         )
 
     def test_subject_includes_counts(self, notification: Alert) -> None:
-        assert notification.subject == "HIGH [drift] Shop us-east-1: 2 drifted"
+        assert notification.subject == "HIGH [drift] Shop us-east-1: versioning is disabled (Bucket), 1 more"
 
     def test_the_attributes_serve_filter_policies(self, notification: Alert) -> None:
         assert notification.attributes == {
@@ -163,7 +164,7 @@ def test_longest_alert_about_one_finding_in_another_account(
     changes = replace(changes, unchanged=changes.new, suppressed=changes.new)
     report = report.model_copy(update={"during_deployment": "the stack is locked"})
     alert = build_alert(report, AlertContext(changes=changes, location=LOCATION))
-    assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: Bucket drifted"
+    assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: versioning is disabled (Bucket)"
     assert "in account 999999999999 with AWS_REGION=eu-west-1" in alert.text
     assert len(alert.text.splitlines()) <= 14, "one more line is for the author"
 
@@ -182,7 +183,7 @@ def test_the_subject_is_printable_ascii_of_at_most_100_characters(
     assert len(subject) <= MAX_SUBJECT_LENGTH
     assert subject.isascii()
     assert subject.isprintable()
-    assert subject.endswith("ap-southeast-2: Bucket drifted")
+    assert subject.removesuffix(" (Bucket)").endswith("ap-southeast-2: versioning is disabled")
 
 
 @pytest.mark.parametrize(
@@ -199,6 +200,16 @@ def test_the_subject_tells_nested_stacks_apart(pattern: str) -> None:
     assert "PaymentsLedger" in format_subject(
         "critical", "drift", name, "12 drifted, 3 resolved", "ap-southeast-2"
     )
+
+
+def test_a_long_subject_loses_the_resource_and_then_words_but_keeps_its_counts() -> None:
+    headline = Headline("the function can be called by anyone", "Checkout", ", 2 more")
+    subjects = [format_subject("critical", "drift", "S" * n, headline, "eu-central-1") for n in (4, 20, 90)]
+    assert [subject.rpartition(": ")[2] for subject in subjects] == [
+        "the function can be called by anyone (Checkout), 2 more",
+        "the function can be called by anyone, 2 more",
+        "the function can be..., 2 more",
+    ]
 
 
 def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifted: ScannedResource) -> None:

@@ -28,7 +28,10 @@ def test_alerts_of_a_stack_share_a_thread(scan: SinkHarness) -> None:
         scan(*findings)
     first, last = _receive_messages(scan)
     assert first["metadata"]["threadId"] == last["metadata"]["threadId"]
-    assert first["content"]["title"] == "MEDIUM [drift] Shop us-east-1: Queue drifted"
+    assert (
+        first["content"]["title"]
+        == "MEDIUM [drift] Shop us-east-1: VisibilityTimeout changed from 30 to 60 (Queue)"
+    )
     assert "VisibilityTimeout: 30 -> 60".replace(">", "&gt;") in first["content"]["description"]
     assert "Ended (was medium)" in last["content"]["description"]
 

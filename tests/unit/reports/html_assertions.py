@@ -75,7 +75,7 @@ def assert_self_contained(page: ParsedPage) -> None:
             "tr",
         ),
         *("th", "tbody", "td", "span", "code", "pre", "details", "summary", "footer", "script"),
-        *("svg", "rect"),
+        *("svg", "rect", "h3"),
     }
     for _, attributes in page.elements:
         assert not {"src", "srcset", "style", "background", "action", "data"} & attributes.keys()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import timedelta
 
 import jsonschema
@@ -134,11 +135,25 @@ class TestHtmlPage:
         assert "the role cannot be assumed" in text
         assert "<b>2</b> without owner" in text
 
-    def test_counts_omitted_stacks(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(fleet_pages, "MAX_ROWS", 2)
-        report.stacks[0].findings.append(report.stacks[0].findings[0])
-        assert "1 more are not shown" in render_fleet_page(report, "#{}".format).decode()
-        assert (
-            "2 more stacks are in the JSON document, 1 of them with findings"
-            in render_fleet_page(report, "#{}".format).decode()
+    def test_counts_findings_and_groups_only_identical_ones(self, document: Factory) -> None:
+        rows = [
+            _build_row_of_scan(document(make_critical(), make_drifted(aws=value), ref=StackRef(name, "r")))
+            for name, value in (("A", 60), ("B", 60), ("C", "x" * 50), ("D", "y" * 50))
+        ]
+        text = render_fleet_page(build_fleet_report(rows, now=NOW), "#{}".format).decode()
+        assert "<b>4</b> critical" in text
+        assert "Medium: 4 findings in 3 groups" in text
+        assert text.count("changed from 30 to 60") == text.count("2 findings in 2 stacks of 1 account") == 1
+        assert all(f'<pre class="live">&#34;{letter * 50}&#34;' in text for letter in "xy")
+        assert text.count("driftwarden explain") == 1
+
+    def test_counts_what_it_omits(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
+        for name, value in (("MAX_ROWS", 2), ("_MAX_FINDINGS", 5), ("_MAX_EXAMPLES", 3)):
+            monkeypatch.setattr(fleet_pages, name, value)
+        first = report.stacks[0].findings[0]
+        report.stacks[0].findings.extend(
+            9 * [first] + [first.model_copy(update={"variant": v}) for v in "abc"]
         )
+        text = render_fleet_page(report, "#{}".format).decode()
+        assert re.findall(r"(\d+) more are not shown", text) == ["7", "2"]
+        assert "2 more stacks are in the JSON document, 1 of them with findings" in text

@@ -161,18 +161,18 @@ def _format_heading(group: Sequence[Update]) -> str:
 
 
 def _build_headline(message: Message, groups: Sequence[Sequence[Update]]) -> Headline:
-    """Start with the rarest finding of the most severe cause. It speaks for the others only if they agree."""
+    """Use the sentence that all findings share, or else that of the rarest one of the most severe cause."""
     first, scope = groups[0][0], f" in {_format_scope(message.updates)}"
-    if first.finding and first.cause.kind == "drift":
-        text = remove_details(first.finding.description)
-        is_uniform = not groups[1:] and all(
-            update.finding and remove_details(update.finding.description) == text for update in groups[0]
-        )
-        return Headline(text, counts=scope if is_uniform else f", {len(message.updates) - 1:,} more,{scope}")
-    if len(groups) == 1:
-        return Headline(_format_topic(first.cause), counts=scope)
     noun = "finding" if message.grouping in ("inventory", "reminder") else "update"
-    return Headline(format_count(len(message.updates), noun), counts=scope)
+    count = format_count(len(message.updates), noun)
+    if first.cause.kind != "drift":
+        return Headline(count if groups[1:] else _format_topic(first.cause), counts=scope)
+    text, *others = dict.fromkeys(remove_details(u.finding.description) for u in groups[0] if u.finding)
+    if others or groups[1:]:
+        return Headline(
+            f"{count} in {format_count(len(_list_stacks(message.updates)), 'stack')}, such as: {text}"
+        )
+    return Headline(text, counts=scope)
 
 
 def _iter_examples(message: Message, context: FleetContext, examples: Sequence[Update]) -> Iterator[str]:

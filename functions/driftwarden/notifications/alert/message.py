@@ -92,7 +92,7 @@ def _build_from_payload(payload: dict[str, Any], headline: Headline, location: s
 
 
 def format_subject(level: str, kind: str, name: str, summary: Headline | str, location: str = "") -> str:
-    """Format `HIGH [drift] Shop us-east-1: the table was deleted` as ASCII, within the length that SNS allows.
+    """Format `HIGH [drift] Shop us-east-1: the table was deleted` as ASCII, within SNS's length limit.
 
     Args:
         level: A severity, or `error`, `warning` or `info`.

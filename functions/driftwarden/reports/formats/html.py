@@ -27,7 +27,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.value_diff import format_diff_side
 from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.reports.next_steps import StackCommands
-from driftwarden.reports.sentence import summarize_finding
+from driftwarden.reports.sentence import remove_details, summarize_finding
 
 _EXPECTED_LABELS: Final = {
     Source.TEMPLATE: "Template",
@@ -108,7 +108,7 @@ def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     steps = StackCommands.from_scan_report(scan).iter_remediation_steps([finding])
     return {
         "finding": finding,
-        "summary": summarize_finding(finding),
+        "summary": remove_details(summarize_finding(finding)),
         "key": scan.get_key(finding),
         "age": _format_age(finding.status) if finding.status else "",
         "actor": format_actor(finding),

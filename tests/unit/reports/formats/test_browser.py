@@ -28,7 +28,7 @@ MEASURE_FRAMES = """<script>
 onload = () => {
   document.body.textContent = JSON.stringify(Array.from(document.querySelectorAll("iframe"), frame => {
     const page = frame.contentDocument, root = page.documentElement, form = page.forms.filter;
-    const countRows = () => [...page.querySelectorAll("tbody tr")].filter(row => row.offsetHeight).length;
+    const countRows = () => [...page.querySelectorAll("[data-level]")].filter(e => e.offsetHeight).length;
     const result = {overflow: root.scrollWidth - root.clientWidth, filter: !form.hidden, rows: countRows()};
     form.elements.text.value = "orders";
     form.dispatchEvent(new Event("input"));
