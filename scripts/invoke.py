@@ -2,8 +2,8 @@
 
     python scripts/invoke.py events/scan-stack.json [--handler scan_stack]
 
-The environment is the Lambda's (REPORTS_BUCKET, ALERTS_TOPIC_ARN, STATE_BUCKET, STATE_PREFIX), and
-AWS_ENDPOINT_URL for an emulator.
+The environment is the Lambda's (REPORTS_BUCKET, ALERTS_TOPIC_ARN), and AWS_ENDPOINT_URL for an emulator.
+Without SCANNER_SETTINGS, a setting comes from the variable of its name (STATE_BUCKET), or from the event.
 """
 
 from __future__ import annotations

@@ -20,11 +20,7 @@ from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.fleet.inventory import (
-    FleetMember,
-    MemberAccounts,
-    refresh_inventory,
-)
+from driftwarden.fleet.inventory import MemberAccounts, build_scan_request, refresh_inventory
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.sinks.sns import publish_alert
@@ -60,12 +56,14 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         previous.model_copy(update={"members": is_excluded.get(False, [])}),
         accounts,
     )
-    update = {"marks": marks, "exclusions": exclusions, "excluded": is_excluded.get(True, [])}
+    local = {} if environment.settings else event.settings.model_dump(mode="json", exclude_unset=True)
+    update = {
+        "marks": marks,
+        "exclusions": exclusions,
+        "excluded": is_excluded.get(True, []),
+        "local_settings": local,
+    }
     changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
-    if event.watches_events:
-        # Tells the change event function how to scan each stack.
-        scans = [_build_scan_event(m, event) | {"allowDestroyed": True} for m in changes.inventory.members]
-        bucket.put(build_fleet_key(name, "scans.json"), dumps(scans))
     due, inventory = plan_scans(event, bucket, changes)
     groups = group_scans(event, due, len({member.account for member in changes.discovered}))
     regions_key = _write_scan_events(bucket, event, groups)
@@ -108,10 +106,9 @@ def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence
     def write_group(number: int, group: Sequence[DueScan]) -> dict[str, Any]:
         folder = f"{group[0].member.account}/{number}"
         scans = (
-            _build_scan_event(scan.member, event)
+            build_scan_request(event.name, scan.member.stack_id)
             | {"deadline": deadline}
             | ({"services": scan.services} if scan.services else {})
-            | ({"allowDestroyed": True} if scan.is_destroyed else {})
             for scan in group
         )
         key = _put_lines(bucket, build_key(f"{folder}/stacks.jsonl"), scans)
@@ -124,21 +121,3 @@ def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence
 def _put_lines(bucket: ReportBucket, key: str, items: Iterable[dict[str, Any]]) -> str:
     bucket.put(key, b"".join(dumps(item) + b"\n" for item in items), "application/jsonl")
     return key
-
-
-def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
-    return {
-        "stack": member.stack,
-        "region": member.region,
-        "source": member.source.value,
-        "roleArn": member.role_arn,
-        "statePrefix": member.state_prefix,
-        "fleet": event.name,
-        "nested": False,
-        "undeclared": event.undeclared,
-        **({"stateBucket": member.state_bucket} if member.state_bucket else {}),
-        **({"owner": member.owner} if member.owner else {}),
-        **({"ownerTag": event.owner_tag} if event.owner_tag else {}),
-        **({"hasEvents": True} if event.is_frequent else {}),
-        **({"connections": event.build_connections(member.source)} if event.connections else {}),
-    }

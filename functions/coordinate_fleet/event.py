@@ -2,38 +2,29 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
-from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.model import SourceKind
+from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.fleet.sources import FleetDefinition
-from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
-from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import FunctionEnvironment, format_validation_error
+from runtime.function import DeploymentEnvironment, format_validation_error
+
+_SETTING_FIELDS: Final = {
+    "undeclared": "undeclared",
+    "ownerTag": "owner_tag",
+    "intervalMinutes": "scan_interval_minutes",
+}
+_OBSOLETE_FIELDS: Final = {*_SETTING_FIELDS, "connections", "digest", "toleratedFailurePercentage"}
+"""A run that release 0.3.0 started has these."""
 
 
-class FleetEnvironment(FunctionEnvironment):
+class FleetEnvironment(DeploymentEnvironment):
     """The environment variables of the function."""
 
-    reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
-    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
-    alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
-    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
-    deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
-    heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
-    owner_topics: str = Field(alias="OWNER_TOPICS", default="")
     own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
-
-    def open_bucket(self) -> ReportBucket:
-        """Return the reports bucket."""
-        return ReportBucket(get_default_clients(), self.reports_bucket, owner=self.reports_bucket_owner)
 
 
 class FleetEvent(BaseModel):
@@ -46,8 +37,7 @@ class FleetEvent(BaseModel):
         defaults: The `[defaults]` table. Only for a `fleet` that does not hold its effective values.
         listed_stacks: The stacks that have their own scanner. See `Precedence`.
         preceding_fleets: The tables of the fleets that take precedence over this one.
-        connections: Integration settings that are passed to the scanner.
-        interval_minutes: Longest time between two scheduled runs.
+        settings: The fleet's deployed settings, which `parse_event` adds.
         max_concurrency: Number of concurrent scans.
         watched_buckets: State buckets in the entire configuration, not only this fleet.
         watched_parents: Ids of the organizations and units in the entire configuration.
@@ -66,13 +56,7 @@ class FleetEvent(BaseModel):
     defaults: dict[str, Any] = {}
     listed_stacks: list[str] = []
     preceding_fleets: list[dict[str, Any]] = []
-    undeclared: UndeclaredMode
-    owner_tag: str | None = None
-    connections: dict[str, Any] = {}
-    interval_minutes: int = 60
-    digest: bool = False
-    tolerated_failure_percentage: int = 100
-    """Both are ignored. A run that version 0.3.0 started can have them."""
+    settings: ScannerSettings = ScannerSettings()
     max_concurrency: int = 20
     watched_buckets: frozenset[str] = frozenset()
     watched_accounts: frozenset[str] = frozenset()
@@ -86,30 +70,27 @@ class FleetEvent(BaseModel):
         return str(self.fleet["name"])
 
     @property
-    def is_frequent(self) -> bool:
-        """Whether runs skip unchanged stacks. With rarer runs, those would wait much longer than a day."""
-        return 2 * timedelta(minutes=self.interval_minutes) <= FULL_SCAN_INTERVAL
-
-    @property
-    def watches_events(self) -> bool:
-        """Whether the fleet has `watch_events`."""
-        return "changesQueue" in self.connections
-
-    def build_connections(self, source: SourceKind) -> dict[str, Any]:
-        """Return the `connections` of one scan. Its alerts must not offer a revert that the gate refuses."""
-        is_covered = source in FleetDefinition.model_validate(self.fleet).revert_kinds
-        return {name: value for name, value in self.connections.items() if is_covered or name != "hasGate"}
+    def interval_minutes(self) -> int:
+        """The longest time between two scheduled runs."""
+        return self.settings.scan_interval_minutes or 60
 
 
-def parse_event(raw: object) -> FleetEvent:
-    """Validate the Lambda event.
+def parse_event(raw: Any, environment: FleetEnvironment) -> FleetEvent:
+    """Validate the Lambda event, and add the settings. Only a local run takes them from the event.
 
     Raises:
         UsageError: The event is invalid.
     """
     try:
-        return FleetEvent.model_validate(raw)
+        fields = raw if isinstance(raw, dict) else {}
+        event = FleetEvent.model_validate({k: v for k, v in fields.items() if k not in _OBSOLETE_FIELDS})
+        settings = environment.settings.get(event.name) or ScannerSettings(
+            **fields.get("connections", {}),
+            **{name: fields[key] for key, name in _SETTING_FIELDS.items() if key in fields},
+            revert_sources=list(FleetDefinition.model_validate(event.fleet).revert_kinds),
+        )
     except ValidationError as error:
         raise UsageError(
             f"Invalid fleet event: {format_validation_error(error)}. Start the fleet's state machine instead."
         ) from None
+    return event.model_copy(update={"settings": settings})

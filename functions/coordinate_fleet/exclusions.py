@@ -39,7 +39,7 @@ def load_exclusions(
         rate_exclusion=partial(_rate_exclusion, event, environment),
         redactor=redactor,
         topic_arn=environment.alerts_topic_arn,
-        chat_topic_arn=event.connections.get("chatTopicArn"),
+        chat_topic_arn=event.settings.chat_topic_arn,
         now=datetime.now(UTC),
     )
     try:

@@ -21,7 +21,8 @@ def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
 
 
 def _dispatch(raw: object) -> dict[str, Any]:
-    event, environment = parse_event(raw), FleetEnvironment.load()
+    environment = FleetEnvironment.load()
+    event = parse_event(raw, environment)
     steps = {
         "accounts": store_accounts,
         "list": store_listings,

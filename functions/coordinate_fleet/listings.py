@@ -191,7 +191,9 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
     with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         listings = list(pool.map(list_source, sources))
     found = dict(zip(sources, listings, strict=True))
-    return _Shard(listings, _read_marks(event, found, previous, deadline) if event.is_frequent else [])
+    return _Shard(
+        listings, _read_marks(event, found, previous, deadline) if event.settings.is_frequent else []
+    )
 
 
 def _read_marks(

@@ -49,7 +49,7 @@ def plan_scans(
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
     now, deadline = datetime.now(UTC), time.monotonic() + _MAX_LOAD_SECONDS
-    can_skip = event.is_frequent and is_scheduled_request(event.execution_input)
+    can_skip = event.settings.is_frequent and is_scheduled_request(event.execution_input)
     destroyed = {member.stack_id for member in changes.destroyed}
     marks: dict[str, dict[str, RegionMarks]] = defaultdict(dict)
     regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}

@@ -105,7 +105,7 @@ class MessageSender:
             alert = self._build_stack_alert(message)
             format_for_chat = build_chat_message if alert else build_fleet_message
             alert = alert or build_grouped_alert(message, self._context)
-            if topic := self._event.connections.get("chatTopicArn"):
+            if topic := self._event.settings.chat_topic_arn:
                 with self._collect_errors():
                     reached_chat = publish_to_chat(clients, topic, format_for_chat(alert))
             # Otherwise every run would repeat the alert in chat.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pydantic import Field, Json
 
-from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import StackId, StackRef
 from runtime.function import FunctionEnvironment
 from runtime.settings_layer import read_settings_layer
@@ -14,8 +13,8 @@ class ChangeEventEnvironment(FunctionEnvironment):
     """Configuration of the change event function.
 
     Attributes:
-        watched: Maps `{account}/{region}/{qualified name}` to its `undeclared` mode. An empty account means
-            the function's own.
+        watched: The listed stacks, as `{account}/{region}/{qualified name}`. An empty account means the
+            function's own. Only the keys of an object count.
         fleets: Names of the fleets with change events. Their scans are sent to the FIFO queue `scan_queue`.
         deployers: ARN patterns of the principals that deploy stacks.
         own_roles: ARNs of the roles that perform reverts.
@@ -23,7 +22,7 @@ class ChangeEventEnvironment(FunctionEnvironment):
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str = Field(alias="REPORTS_BUCKET_OWNER", pattern=r"^\d{12}$")
-    watched: Json[dict[str, UndeclaredMode]] = Field(
+    watched: Json[list[str] | dict[str, str]] = Field(
         alias="WATCHED_STACKS", default_factory=read_settings_layer, validate_default=True
     )
     fleets: Json[list[str]] = Field(alias="WATCHED_FLEETS", default=[])
@@ -32,11 +31,9 @@ class ChangeEventEnvironment(FunctionEnvironment):
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
 
     @property
-    def stacks(self) -> dict[StackId, UndeclaredMode]:
-        """The `undeclared` mode of each watched stack."""
-        split = ((key.split("/", 2), value) for key, value in self.watched.items())
-        own_account = self.reports_bucket_owner
+    def stacks(self) -> set[StackId]:
+        """The listed stacks."""
         return {
-            StackId.from_ref(StackRef.from_qualified_name(name, region), account or own_account): value
-            for (account, region, name), value in split
+            StackId.from_ref(StackRef.from_qualified_name(name, region), account or self.reports_bucket_owner)
+            for account, region, name in (key.split("/", 2) for key in self.watched)
         }

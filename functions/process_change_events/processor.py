@@ -41,10 +41,10 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
         for scan in request.build_events(router.get_scan_event(request.index.stack_id) or {})
     ]
     # Listed stacks have their own functions, which run concurrently.
-    concurrent = Counter(i.account for i, scan in scans if "roleArn" not in scan for _ in scan["touched"])
+    concurrent = Counter(i.account for i, scan in scans if "fleet" not in scan for _ in scan["touched"])
     started, errors = 0, []
     for index, scan in scans:
-        if "roleArn" not in scan and (share := len(scan["touched"]) / concurrent[index.account]) < 1:
+        if "fleet" not in scan and (share := len(scan["touched"]) / concurrent[index.account]) < 1:
             scan["quotaShare"] = max(share, _MIN_QUOTA_SHARE)
         try:
             started += _start_scan(index, scan, environment)
@@ -63,7 +63,7 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
 def _start_scan(index: ResourceIndex, scan: Mapping[str, Any], environment: ChangeEventEnvironment) -> bool:
     """Return whether the scan was started, which it is not if its scanner function was deleted."""
     clients, payload = get_default_clients(), json.dumps(scan)
-    if "roleArn" in scan:
+    if "fleet" in scan:
         # A message group is processed one message at a time, and some quotas span an account's regions.
         clients.retrying_client("sqs").send_message(
             QueueUrl=_get_queue_url(environment.scan_queue),

@@ -9,13 +9,12 @@ from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
-from driftwarden.core.model import StackId
 from driftwarden.scan.change_events.matching import KnownPrincipals, ResourceWrite, match_writes
 from driftwarden.scan.change_events.queue import POSTPONED_KEY
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.event_sources import is_global_source
 from runtime.function import logger
-from runtime.scan_event import ScanEvent, parse_role_account
+from runtime.scan_event import ScanEvent
 
 ChangeMessage: TypeAlias = ScanEvent | Mapping[str, Any]
 """A postponed scan or a CloudTrail record."""
@@ -88,7 +87,7 @@ def list_regions(messages: Iterable[ChangeMessage], own_account: str) -> dict[st
     regions: dict[str, set[str]] = {}
     for message in messages:
         if isinstance(message, ScanEvent):
-            account, region = parse_role_account(message.role_arn) or own_account, message.region
+            account, region = message.get_stack_id(own_account).account, message.region
         else:
             account, region = message["recipientAccountId"], str(message.get("awsRegion"))
             region = "*" if is_global_source(str(message.get("eventSource"))) else region
@@ -109,7 +108,7 @@ def build_rescan_requests(
             for index, write in match_writes(message, indexes[message["recipientAccountId"]], principals):
                 requests[index.stack_id].add(write)
             continue
-        stack = StackId.from_ref(message.ref, parse_role_account(message.role_arn) or own_account)
+        stack = message.get_stack_id(own_account)
         if (request := requests.get(stack)) is None:
             logger.warning("Dropped a postponed scan of %s, which is not watched or has no index", stack.name)
             continue

@@ -13,13 +13,15 @@ from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
 
-from driftwarden.aws.clients import close_default_connections
+from driftwarden.aws.clients import close_default_connections, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
-from driftwarden.core.model import SourceKind
-from driftwarden.reports.document import ScannerInfo, ScanReport
+from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
+from runtime.settings_layer import read_settings_layer
 
 SERVICE: Final = "driftwarden-lambda"
 NAMESPACE: Final = "Driftwarden"
@@ -92,46 +94,31 @@ class FunctionEnvironment(BaseModel):
             ) from None
 
 
-class ScannerEnvironment(FunctionEnvironment):
-    """Environment variables of a scanner function."""
+class DeploymentEnvironment(FunctionEnvironment):
+    """Environment variables of the functions that scan stacks or run fleets."""
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
+    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
+    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
     deployment: str = Field(alias="DEPLOYMENT", default=DEFAULT_DEPLOYMENT)
-    scan_target: str = Field(alias="SCAN_TARGET", default="")
-    has_gate: bool = Field(alias="HAS_GATE", default=False)
-    own_reader_arn: str | None = Field(alias="OWN_READER_ARN", default=None)
     owner_topics: str = Field(alias="OWNER_TOPICS", default="")
-    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
-    source: SourceKind | None = Field(alias="SOURCE", default=None)
-    control_bucket: str | None = Field(alias="CONTROL_BUCKET", default=None)
-    state_bucket: str | None = Field(alias="STATE_BUCKET", default=None)
-    state_prefix: str | None = Field(alias="STATE_PREFIX", default=None)
-    role_arn: str | None = Field(alias="ROLE_ARN", default=None)
-    snapshot_key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
-    excluded_nested_stacks: Json[list[str]] = Field(alias="EXCLUDED_NESTED_STACKS", default=[])
-    attribution: bool = Field(alias="ATTRIBUTION", default=False)
-    changes_queue: str | None = Field(alias="CHANGES_QUEUE", default=None)
-    scan_interval_minutes: int = Field(alias="SCAN_INTERVAL_MINUTES", default=0, ge=0)
-    security_hub: bool = Field(alias="SECURITY_HUB", default=False)
-    event_bus: str | None = Field(alias="EVENT_BUS", default=None)
-    chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
-    metrics: MetricScope = Field(alias="METRICS", default="stack")
     heartbeat_url: str = Field(alias="HEARTBEAT_URL", default="", repr=False)
+    settings: Json[dict[str, ScannerSettings]] = Field(
+        alias=SETTINGS_ENV_VAR, default_factory=read_settings_layer, validate_default=True
+    )
 
-    def describe_scanner(self, undeclared: str = "", *, has_events: bool = False) -> ScannerInfo:
-        """Return the details that the commands in alerts and reports need."""
-        region, account = self.alerts_topic_arn.split(":")[3:5]
-        return ScannerInfo(
-            deployment=self.deployment,
-            account=account,
-            region=region,
-            target=self.scan_target,
-            has_gate=self.has_gate,
-            ignores_undeclared=undeclared == "ignore",
-            # With event history, a fleet scans a stack fully only once a day.
-            interval_minutes=max(self.scan_interval_minutes, 24 * 60 if has_events else 0),
-        )
+    def open_bucket(self) -> ReportBucket:
+        """Return the reports bucket."""
+        return ReportBucket(get_default_clients(), self.reports_bucket, owner=self.reports_bucket_owner)
+
+
+class ScannerEnvironment(DeploymentEnvironment):
+    """Environment variables of a scanner function."""
+
+    own_reader_arn: str | None = Field(alias="OWN_READER_ARN", default=None)
+    snapshot_key_arn: str | None = Field(alias="SNAPSHOT_KEY_ARN", default=None)
+    metrics: MetricScope = Field(alias="METRICS", default="stack")
 
 
 def format_validation_error(error: ValidationError) -> str:

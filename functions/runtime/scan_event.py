@@ -1,22 +1,19 @@
-"""The scanner's input event and its validation."""
+"""The scanner's input event, and the lookup of the settings that apply to it."""
 
-import re
+import json
+import os
 from typing import Any, Final
 
-from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError, model_validator
 from pydantic.alias_generators import to_camel
 
-from driftwarden.core.errors import ConfigurationError, UsageError
-from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
+from driftwarden.core.errors import StackNotWatched, UsageError
+from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
+from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.scan.attribution.events import WriteEvent
 from runtime.function import ScannerEnvironment, format_validation_error
 
-UNKNOWN_REGION: Final = "unknown"
-_ENVIRONMENT_FIELDS: Final = ("source", "state_bucket", "state_prefix", "role_arn")
-_ROLE_ARN_PATTERN: Final = r"^arn:[^:]+:iam::(\d{12}):role/.+$"
-
-
+_OBSOLETE_FIELDS: Final = ("connections", "digest", "hasEvents", "nested")
 _MODEL_CONFIG = ConfigDict(
     frozen=True, extra="forbid", strict=True, alias_generator=to_camel, defer_build=True
 )
@@ -33,32 +30,14 @@ class ResourceWriteEntry(BaseModel):
     event: WriteEvent | None = None
 
 
-class IntegrationSettings(BaseModel):
-    """Per-stack overrides of the function's settings, for a scanner that serves many stacks."""
-
-    model_config = _MODEL_CONFIG
-
-    attribution: bool = False
-    changes_queue: str | None = None
-    security_hub: bool = False
-    event_bus: str | None = None
-    chat_topic_arn: str | None = None
-    has_gate: bool = False
-
-
-class ScanEvent(BaseModel):
-    """A request to scan one stack.
+class ScanEvent(ScannerSettings):
+    """A request to scan one stack. `parse_event` replaces its inherited fields with the deployed settings.
 
     Attributes:
-        source: Defaults to the function's `SOURCE`, and then to cdkd.
-        owner: Owner to use if the stack has no owner tag.
-        owner_tag: Key of the tag that names the stack's owner.
+        account: Together with `source`, it identifies a stack of a fleet. Empty for the function's own.
         fleet: The stack's fleet, whose run sends the alerts and reminders. Only an event scan alerts at once.
-        nested: Also scan nested stacks. Fleets disable this, because they discover them as members.
-        allow_destroyed: If the state is gone, close the findings instead of failing. Set for stacks that were
-            discovered, not listed in the configuration.
+        allow_destroyed: If the state is gone, close the findings instead of failing. Set by `parse_event`.
         scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
-        has_events: A fleet reads event history for the stack, so it scans the stack fully only daily.
         services: Scan only the resources of these `eventSource` values, which a fleet's run found writes to.
         deadline: Skip the scan after this time. The fleet's next run requests it again.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
@@ -70,31 +49,38 @@ class ScanEvent(BaseModel):
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=f"^{REGION_PATTERN}$")
-    source: SourceKind | None = Field(default=None, strict=False)
-    state_bucket: str | None = None
-    state_prefix: str | None = None
-    role_arn: str | None = Field(default=None, pattern=_ROLE_ARN_PATTERN)
-    undeclared: UndeclaredMode = "drift"
-    owner: str | None = Field(default=None, max_length=256)
-    owner_tag: str | None = Field(default=None, max_length=128)
-    connections: IntegrationSettings | None = None
+    account: str = Field(default="", pattern=r"^(\d{12})?$")
     fleet: str = ""
-    digest: bool = Field(default=False, exclude=True)
-    """Ignored. Requests that version 0.3.0 queued have it."""
-    nested: bool = True
     allow_destroyed: bool = False
     scheduled_time: str | None = None
-    has_events: bool = False
     services: list[str] = Field(default=[])
     deadline: AwareDatetime | None = Field(default=None, strict=False)
     touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
     quota_share: float = Field(default=1, gt=0, le=1)
 
+    @model_validator(mode="before")
+    @classmethod
+    def _convert_earlier_format(cls, raw: Any) -> Any:
+        """Accept the requests that release 0.3.0 queued."""
+        if not isinstance(raw, dict):
+            return raw
+        fields = raw | nested if isinstance(nested := raw.get("connections"), dict) else raw
+        return {name: value for name, value in fields.items() if name not in _OBSOLETE_FIELDS}
+
+    def get_stack_id(self, own_account: str) -> StackId:
+        """Return the stack to scan. Release 0.3.0 named its account only through the role."""
+        return StackId.from_ref(self.ref, self.account or _get_role_account(self.role_arn) or own_account)
+
     @property
     def ref(self) -> StackRef:
-        """The stack to scan."""
-        return StackRef(self.stack, self.region, self.source or SourceKind.CDKD)
+        """The stack within its account."""
+        return StackRef(self.stack, self.region, self.source)
+
+    @property
+    def has_events(self) -> bool:
+        """Whether a fleet reads event history for the stack, and scans it fully only once a day."""
+        return bool(self.fleet) and self.is_frequent
 
     @property
     def selected_ids(self) -> tuple[str, ...]:
@@ -111,55 +97,82 @@ class ScanEvent(BaseModel):
 
 
 def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
-    """Validate an event and fill in the source, state bucket, prefix and role from the environment.
+    """Validate a request, and give it the settings of its stack. Responders can send any event.
 
     Raises:
-        UsageError: The event is not a valid scan request.
-        ConfigurationError: The event conflicts with the function's environment.
+        UsageError: The event is not a scan request, or this function does not scan the stack.
+        PublishError: A fleet's inventory could not be read.
     """
     try:
         event = ScanEvent.model_validate(raw)
+        event = (
+            _apply_deployed(event, environment) if environment.settings else _apply_local(event, environment)
+        )
     except ValidationError as error:
         raise UsageError(
             f"The event is not a scan request: {format_validation_error(error)}. "
-            f"Send stack and region, and optionally "
-            "source, stateBucket, statePrefix, roleArn, undeclared, scheduledTime and touched."
+            "Send stack and region, and for a stack of a fleet also account and source."
         ) from None
-    for name in _ENVIRONMENT_FIELDS:
-        requested, configured = getattr(event, name), getattr(environment, name)
-        if requested is not None and configured is not None and requested != configured:
-            raise ConfigurationError(
-                f"The event's {to_camel(name)} differs from the function's configuration. "
-                f"Remove {to_camel(name)} from the event, or deploy a function for it."
-            )
-    return event.model_copy(
-        update={name: getattr(environment, name) or getattr(event, name) for name in _ENVIRONMENT_FIELDS}
+    # A nested stack ends with a deployment of its parent. A missing listed stack is an error.
+    is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
+    update = {
+        "account": _get_role_account(event.role_arn),
+        "allow_destroyed": event.allow_destroyed or is_nested,
+    }
+    return event.model_copy(update=update)
+
+
+def _apply_deployed(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
+    if listed := environment.settings.get(""):
+        names = {*event.ref.lineage}
+        is_own = listed.scan_target in names and names.isdisjoint(listed.excluded_nested_stacks)
+        if is_own and event.region == listed.target_region:
+            return event.model_copy(update={**dict(listed), "fleet": "", "allow_destroyed": False})
+    else:
+        for fleet, settings in environment.settings.items():
+            # The requests of release 0.3.0 name no fleet.
+            if event.fleet in ("", fleet) and (member := _find_member(event, fleet, environment)):
+                return event.model_copy(update=dict(settings) | member)
+    raise StackNotWatched(f"This function does not scan stack {event.stack} in {event.region}.")
+
+
+def _apply_local(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
+    """Configure a handler that runs without deployed settings, such as in `scripts/invoke.py`.
+
+    It takes each setting from the variable of that name, such as `STATE_BUCKET`, or else from the event.
+    """
+    values = {name: value for name in ScannerSettings.model_fields if (value := os.environ.get(name.upper()))}
+    settings = ScannerSettings.model_validate(
+        {n: json.loads(v) if v[0] == "[" else v for n, v in values.items()}
     )
+    member = _find_member(event, event.fleet, environment) if event.fleet else {}
+    return event.model_copy(update=member | settings.model_dump(exclude_unset=True))
 
 
-def parse_role_account(role_arn: object) -> str | None:
-    """Return the account id in a role ARN, or None if the value is not a role ARN."""
-    match = re.match(_ROLE_ARN_PATTERN, role_arn) if isinstance(role_arn, str) else None
-    return match[1] if match else None
+def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) -> dict[str, Any]:
+    """Return the fields that the fleet's last discovery sets for the stack; none if it did not select it."""
+    # Imported lazily: the scanners of listed stacks do not need it.
+    from runtime.object_cache import load_cached_inventory
+
+    inventory = load_cached_inventory(environment.open_bucket(), fleet)
+    stack = event.get_stack_id(environment.alerts_topic_arn.split(":")[4])
+    member = next((m for m in (*inventory.members, *inventory.destroyed) if m.stack_id == stack), None)
+    if member is None:
+        return {}
+    return {
+        **({} if environment.settings else inventory.local_settings),
+        **member.model_dump(include={"source", "role_arn", "state_bucket", "state_prefix"}),
+        "owner": member.owner or None,
+        "fleet": fleet,
+        # An event scan leaves a missing stack to the next run.
+        "allow_destroyed": member in inventory.destroyed or bool(event.touched),
+    }
 
 
-def extract_stack_ref(raw: Any, configured_source: SourceKind | None = None) -> StackRef | None:
-    """Return the stack that an unvalidated event names, or None if it names none."""
-    stack = raw.get("stack") if isinstance(raw, dict) else None
-    if not isinstance(stack, str) or not stack:
-        return None
-    region = raw.get("region")
-    source = configured_source or next(
-        (kind for kind in SourceKind if kind == raw.get("source")), SourceKind.CDKD
-    )
-    return StackRef(stack, region if isinstance(region, str) and region else UNKNOWN_REGION, source)
+def _get_role_account(role_arn: str | None) -> str:
+    return role_arn.split(":")[4] if role_arn else ""
 
 
 def is_scheduled_request(raw: Any) -> bool:
     """Return whether a schedule sent an unvalidated event. A rescan that it caused does not count."""
-    return isinstance(raw, dict) and bool(raw.get("scheduledTime")) and not is_partial_request(raw)
-
-
-def is_partial_request(raw: Any) -> bool:
-    """Return whether an unvalidated event requests an event scan."""
-    return isinstance(raw, dict) and bool(raw.get("touched"))
+    return isinstance(raw, dict) and bool(raw.get("scheduledTime")) and not raw.get("touched")

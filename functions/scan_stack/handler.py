@@ -6,7 +6,7 @@ import json
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.core.errors import DriftwardenError, PublishError
+from driftwarden.core.errors import DriftwardenError, PublishError, StackNotWatched
 from runtime.function import ScannerEnvironment, logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request, parse_event
@@ -29,7 +29,7 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 
 def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
-    response = run(event, invocation, environment)
+    response = run(parse_event(event, environment), invocation, environment)
     is_complete = not any(
         "skipped" in scan or scan["problems"] for scan in (response, *response.get("nested", ()))
     )
@@ -43,12 +43,15 @@ def _scan_message(
 ) -> dict[str, Any]:
     """Postpone a failed scan. Left in the queue, it would delay all scans of its account."""
     (record,) = batch["Records"]
-    raw = json.loads(record["body"])
     try:
-        return run(raw, invocation, environment)
+        event = parse_event(json.loads(record["body"]), environment)
+    except StackNotWatched as error:  # The stack has left its fleet since the event.
+        return {"skipped": str(error)}
+    try:
+        return run(event, invocation, environment)
     except DriftwardenError as error:
-        if (event := parse_event(raw, environment)).postponed < MAX_POSTPONEMENTS:
-            postpone(event, event.touched, raw["connections"]["changesQueue"])
+        if event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
+            postpone(event, event.touched, event.changes_queue)
         elif isinstance(error, PublishError):
             raise  # Other failures are in the finding history, so the fleet's next run scans the stack.
         return {"stack": event.stack, "region": event.region, "failed": type(error).__name__}

@@ -17,21 +17,19 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets import MASK
-from runtime.function import ScannerEnvironment, logger, redactor
+from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.partial import MAX_POSTPONEMENTS, list_read_services
 from scan_stack.pipeline import CompletedScan
 from scan_stack.session import create_resource_clients, create_state_clients
 
 
-def build_inputs(
-    event: ScanEvent, scanned: CompletedScan, environment: ScannerEnvironment, started: datetime
-) -> ScanInputs | None:
+def build_inputs(event: ScanEvent, scanned: CompletedScan, started: datetime) -> ScanInputs | None:
     """Return the inputs of a scan that began at `started`, or None if it loaded no state."""
     if scanned.attributor is None:
         return None
-    state, minutes = scanned.attributor.state, environment.scan_interval_minutes
-    if environment.changes_queue and event.postponed < MAX_POSTPONEMENTS:
+    state, minutes = scanned.attributor.state, event.scan_interval_minutes
+    if event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
     file = scanned.rule_file
     return ScanInputs(

@@ -11,6 +11,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId, StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.schedule import MAX_QUIET_SCANS
 from driftwarden.reports.history.store import load_history
@@ -18,11 +19,12 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan
 from driftwarden.scan.event_sources import list_event_sources
-from runtime.function import ScannerEnvironment, logger
-from runtime.scan_event import ResourceWriteEntry, ScanEvent, parse_event
+from runtime.function import logger
+from runtime.scan_event import ResourceWriteEntry, ScanEvent
 
 MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
 """After this many postponements, the scan runs even during a deployment."""
+_SETTINGS: Final = ScannerSettings.model_fields.keys() - {"source"}
 _MAX_WAIT_MINUTES: Final = 120
 """An hourly schedule with its flexible window. With a rarer one, every event starts a scan."""
 
@@ -39,21 +41,18 @@ def postpone(event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str)
     """Queue a later scan of the written resources. Raises `PublishError` if that fails."""
     update = {"touched": writes, "postponed": event.postponed + 1, "services": [], "deadline": None}
     retry = event.model_copy(update=update)
-    request = retry.model_dump(mode="json", by_alias=True, exclude_none=True)
+    request = retry.model_dump(mode="json", by_alias=True, exclude=_SETTINGS, exclude_none=True)
     postpone_scan(get_default_clients(), queue, request, event.postponed)
 
 
-def schedule_rescan(
-    raw: object, environment: ScannerEnvironment, document: ScanReport, deferred_ids: Sequence[str]
-) -> None:
+def schedule_rescan(event: ScanEvent, document: ScanReport, deferred_ids: Sequence[str]) -> None:
     """Queue a rescan of deferred findings and side effects. If that fails, a scheduled scan reads them."""
     writes = [
         ResourceWriteEntry.model_validate({"logicalId": name, "at": document.started_at})
         for name in (*deferred_ids, *document.side_effects)
     ]
-    if not (writes and (queue := environment.changes_queue)):
+    if not (writes and (queue := event.changes_queue)):
         return
-    event = parse_event(raw, environment)
     # Side effects are rechecked after 15 minutes, so the shorter delays are skipped.
     attempt = max(event.postponed, 0 if deferred_ids else POSTPONE_MINUTES.index(15))
     try:
@@ -64,12 +63,12 @@ def schedule_rescan(
 
 
 def leave_to_next_run(
-    event: ScanEvent, bucket: ReportBucket, stack: StackId, interval_minutes: int, now: datetime
+    event: ScanEvent, bucket: ReportBucket, stack: StackId, now: datetime
 ) -> SkippedScan | None:
     """Return a `SkippedScan` if the run is out of time, or the stack's events keep showing nothing new."""
     if event.deadline and now > event.deadline:
         return SkippedScan(reason="the run is out of time, so the next run scans this stack first")
-    can_wait = event.has_events or interval_minutes <= _MAX_WAIT_MINUTES
+    can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.touched and not event.postponed
     if is_new_event and can_wait and load_history(bucket, stack).history.quiet_scans >= MAX_QUIET_SCANS:
         return SkippedScan(reason="recent events changed nothing, so these wait for the next scheduled scan")

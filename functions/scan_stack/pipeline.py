@@ -118,7 +118,7 @@ def run_scan(
         loading_rules = pool.submit(store.control.load_rule_file)
         loading_reverts = pool.submit(_load_unconfirmed, store, event.ref)
         loading = pool.submit(_load_state, store, event)
-        if event.nested and not event.touched:
+        if not (event.fleet or event.touched):
             nested.extend(find_nested_stacks(store, event.ref))
         state = loading.result()
     if state is None and (event.touched or event.services):
@@ -133,9 +133,7 @@ def run_scan(
     settings = ScanSettings(
         undeclared=event.undeclared,
         strict=True,
-        compare_snapshot=partial(
-            snapshots.compare, uses_event_history=bool(environment and environment.attribution)
-        ),
+        compare_snapshot=partial(snapshots.compare, uses_event_history=event.attribution),
         list_members=partial(load_members, snapshots.bucket),
         ignore=rule_file.rules,
         rule_use=usage,

@@ -8,19 +8,19 @@ from datetime import UTC, datetime
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
 from driftwarden.reports.document import Notice
 from driftwarden.reports.history.alert_policy import ReminderIntervals
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import build_corrupt_prefix
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.control import ControlStore, open_control_store
 from runtime.function import ScannerEnvironment, logger, redactor, report_missing_subscriber
 from scan_stack.pipeline import CompletedScan
 
 
 def announce_rule_changes(
-    scanned: CompletedScan, stack: StackId, bucket: ReportBucket, environment: ScannerEnvironment
+    scanned: CompletedScan, stack: StackId, settings: ScannerSettings, environment: ScannerEnvironment
 ) -> tuple[CompletedScan, tuple[str, ...]]:
     """Return the scan and any redacted error, which must not keep the stack's own alert from being sent.
 
@@ -31,8 +31,8 @@ def announce_rule_changes(
         return scanned, ()
     notices = None
     try:
-        announcer = _create_announcer(control, stack, bucket, environment)
-        announcer = replace(announcer, history=load_history(bucket, stack).history)
+        announcer = _create_announcer(control, stack, settings, environment)
+        announcer = replace(announcer, history=load_history(announcer.bucket, stack).history)
         _, notices = announcer.claim(file)
         _send(announcer, notices, environment)
     except DriftwardenError as error:
@@ -42,7 +42,7 @@ def announce_rule_changes(
 
 
 def load_reminders(
-    stack: StackId, bucket: ReportBucket, environment: ScannerEnvironment
+    stack: StackId, settings: ScannerSettings, environment: ScannerEnvironment
 ) -> tuple[ReminderIntervals, tuple[str, ...]]:
     """Return a listed stack's reminder intervals and any redacted error, after which the defaults apply."""
     control = open_control_store(get_default_clients(), environment.control_bucket)
@@ -50,7 +50,7 @@ def load_reminders(
         file = control.load_rule_file()
         # The scan of a CloudFormation stack announces this file together with the rules that it used.
         if control.has_bucket and stack.source == SourceKind.CDKD:
-            announcer = _create_announcer(control, stack, bucket, environment)
+            announcer = _create_announcer(control, stack, settings, environment)
             _send(announcer, announcer.claim(file)[1], environment)
     except DriftwardenError as error:
         return {}, _report_error(error)
@@ -58,16 +58,16 @@ def load_reminders(
 
 
 def _create_announcer(
-    control: ControlStore, stack: StackId, bucket: ReportBucket, environment: ScannerEnvironment
+    control: ControlStore, stack: StackId, settings: ScannerSettings, environment: ScannerEnvironment
 ) -> RuleChangeAnnouncer:
     return RuleChangeAnnouncer(
         clients=get_default_clients(),
-        bucket=bucket,
+        bucket=environment.open_bucket(),
         control=control,
         corrupt_prefix=build_corrupt_prefix(stack),
         redactor=redactor,
         topic_arn=environment.alerts_topic_arn,
-        chat_topic_arn=environment.chat_topic_arn,
+        chat_topic_arn=settings.chat_topic_arn,
         now=datetime.now(UTC),
     )
 

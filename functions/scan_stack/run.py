@@ -13,15 +13,14 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
-from driftwarden.core.model import StackId, StackRef, StackState
+from driftwarden.core.model import StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
 from driftwarden.reports.builder import build_failure_report, build_scan_report
-from driftwarden.reports.document import Notice, ScanMetadata, ScanReport
+from driftwarden.reports.document import Notice, ScanMetadata, ScannerInfo, ScanReport
 from driftwarden.reports.history.alert_policy import NO_REMINDERS
 from driftwarden.reports.history.evidence import ScanInputs
 from driftwarden.reports.storage.keys import build_corrupt_prefix
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots.store import SnapshotStore
@@ -33,13 +32,7 @@ from runtime.function import (
     redactor,
     report_missing_subscriber,
 )
-from runtime.scan_event import (
-    ScanEvent,
-    extract_stack_ref,
-    is_partial_request,
-    parse_event,
-    parse_role_account,
-)
+from runtime.scan_event import ScanEvent
 from scan_stack import pipeline
 from scan_stack.inputs import build_inputs
 from scan_stack.nested import forget_nested_stack, scan_with_nested
@@ -75,21 +68,16 @@ class ScanRunner:
     """One invocation of the scanner for one stack."""
 
     def __init__(
-        self,
-        stack: StackId,
-        invocation: Invocation,
-        environment: ScannerEnvironment,
-        role_arn: str | None,
-        root: StackId,
+        self, event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment, root: str
     ) -> None:
         self._clients = clients = get_default_clients()
         self.nested: list[StackRef] = []
-        self._stack = stack
-        self._root = root
-        self._tracks_nested = False
-        self._role_arn = role_arn
-        self._is_event_scan = False
-        self._is_in_fleet = False
+        self._event = event
+        self._stack = stack = event.get_stack_id(invocation.account)
+        self._root = replace(stack, name=root)
+        self._is_event_scan = bool(event.touched)
+        self._tracks_nested = not (event.fleet or event.touched) and stack == self._root
+        self._mute: MuteMode = "run" if event.fleet and not event.touched else ""
         self._index_notices: list[Notice] = []
         self._rule_problems: tuple[str, ...] = ()
         self._inputs: ScanInputs | None = None
@@ -97,15 +85,15 @@ class ScanRunner:
         read_time = max(invocation.remaining - _PUBLISH_MARGIN, invocation.remaining / 2)
         self._read_deadline = time.monotonic() + read_time.total_seconds()
         self._environment = environment
+        self._scanner = _describe_scanner(event, environment)
         self._scan = ScanMetadata(
             scan_id=invocation.request_id,
             account=stack.account,
             started=datetime.now(UTC),
-            scanner=environment.describe_scanner(),
+            scanned_resources=event.selected_ids,
+            scanner=self._scanner,
         )
-        self._bucket = ReportBucket(
-            clients, environment.reports_bucket, owner=environment.reports_bucket_owner
-        )
+        self._bucket = environment.open_bucket()
         self._snapshots = SnapshotStore(clients, self._bucket, environment.snapshot_key_arn)
         self._attributor: Attributor | None = None
         topic, owner_topic_prefix = environment.alerts_topic_arn, environment.owner_topics
@@ -117,40 +105,31 @@ class ScanRunner:
             owner_topic_prefix=owner_topic_prefix,
         )
 
-    def __call__(self, raw: object) -> dict[str, Any]:
+    def __call__(self) -> dict[str, Any]:
         """Scan the stack and publish the results. Raises `DriftwardenError` if either step fails."""
         logger.append_keys(account=self._stack.account, region=self._stack.region, stack=self._stack.name)
-        self._is_event_scan = is_partial_request(raw)
-        with suppress(DriftwardenError):  # The scan reports an invalid event or an unreadable history.
-            event, minutes = parse_event(raw, self._environment), self._environment.scan_interval_minutes
-            self._environment = self._environment.model_copy(update=dict(event.connections or ()))
-            if skipped := leave_to_next_run(event, self._bucket, self._stack, minutes, self._scan.started):
-                return self._skip(raw, skipped)
-        if self._is_event_scan and not self._environment.changes_queue:
-            return self._skip(raw, SkippedScan(reason="change events are disabled for this stack"))
+        event = self._event
+        with suppress(DriftwardenError):  # The scan reports an unreadable history.
+            if skipped := leave_to_next_run(event, self._bucket, self._stack, self._scan.started):
+                return self._skip(skipped)
+        if self._is_event_scan and not event.changes_queue:
+            return self._skip(SkippedScan(reason="change events are disabled for this stack"))
         lease = self._acquire_lease()
         if isinstance(lease, LeaseHeld):
             reason = f"scan {lease.scan_id} of this stack is running; its lease expires at {lease.expires}"
-            return self._skip(raw, SkippedScan(reason=reason, retry_later=self._is_event_scan))
+            return self._skip(SkippedScan(reason=reason, retry_later=self._is_event_scan))
         if lease:
             self._publisher.unsaved, self._snapshots.unsaved = lease.unsaved, lease.unsaved.findings
         try:
             with self._alert_before_timeout():
-                document = self._run_scan(raw)
+                document = self._run_scan()
             if isinstance(document, SkippedScan):
-                return self._skip(raw, document)
-            attribute = (
-                self._attributor.attribute if self._attributor and self._environment.attribution else None
-            )
-            dispatcher = build_dispatcher(
-                self._environment,
-                self._clients,
-                self._get_stack_clients(raw, document),
-                document.region,
-                is_in_fleet=self._is_in_fleet,
-            )
+                return self._skip(document)
+            attribute = self._attributor.attribute if self._attributor and event.attribution else None
+            topic = self._environment.alerts_topic_arn
+            dispatcher = build_dispatcher(event, topic, self._clients, self._get_stack_clients(document))
             role_denied = (
-                self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
+                event.role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
             )
             mute: MuteMode = "account" if role_denied else self._mute
             document = document.add_notices(self._index_notices)
@@ -163,14 +142,12 @@ class ScanRunner:
             if delivery.destroyed and document.error:
                 document = document.model_copy(update={"destroyed": True})
                 self._emit_metrics(document)  # The missed-scan alarm would fire otherwise.
-            if self._role_arn and (role_denied or delivery.recovered):
-                self._report_account_access(self._role_arn, document)
+            if event.role_arn and (role_denied or delivery.recovered):
+                self._report_account_access(event.role_arn, document)
             if role_denied and not delivery.failed:
-                return self._skip(
-                    raw, SkippedScan(reason="the account is inaccessible; an alert has been sent")
-                )
+                return self._skip(SkippedScan(reason="the account is inaccessible; an alert has been sent"))
             self._save_snapshot(document)
-            schedule_rescan(raw, self._environment, document, delivery.deferred_ids)
+            schedule_rescan(event, document, delivery.deferred_ids)
         finally:
             self._release_lease(lease)
         self._track_nested_stacks(document, delivery)
@@ -178,10 +155,10 @@ class ScanRunner:
             document, replace(delivery, problems=(*delivery.problems, *self._rule_problems))
         )
 
-    def _get_stack_clients(self, raw: object, document: ScanReport) -> Clients | None:
+    def _get_stack_clients(self, document: ScanReport) -> Clients | None:
         """Return clients for the stack's account, if the scan succeeded or found the state missing."""
         if document.is_state_missing:
-            return create_security_hub_clients(parse_event(raw, self._environment), self._clients)
+            return create_security_hub_clients(self._event, self._clients)
         return self._attributor.clients if self._attributor else None
 
     def _track_nested_stacks(self, document: ScanReport, delivery: PublishResult) -> None:
@@ -192,7 +169,7 @@ class ScanRunner:
         elif document.destroyed and self._stack != self._root and not delivery.problems:
             forget_nested_stack(self._bucket, self._root, self._stack.name)
 
-    def _skip(self, raw: object, skipped: SkippedScan) -> dict[str, Any]:
+    def _skip(self, skipped: SkippedScan) -> dict[str, Any]:
         """Build the response for a skipped scan, queueing the request again if it should be retried."""
         logger.info("Scan skipped: %s", skipped.reason)
         response = {
@@ -200,25 +177,22 @@ class ScanRunner:
             "region": self._stack.region,
             "skipped": redactor.sanitize_text(skipped.reason),
         }
-        event = parse_event(raw, self._environment) if skipped.retry_later else None
-        if event is None or event.postponed >= MAX_POSTPONEMENTS or self._environment.changes_queue is None:
+        event = self._event
+        if not (skipped.retry_later and event.changes_queue) or event.postponed >= MAX_POSTPONEMENTS:
             return response
-        postpone(event, event.touched, self._environment.changes_queue)
+        postpone(event, event.touched, event.changes_queue)
         return response | {"postponed": event.postponed + 1}
 
-    def _run_scan(self, raw: object) -> ScanReport | SkippedScan:
+    def _run_scan(self) -> ScanReport | SkippedScan:
+        event, scanner = self._event, self._scanner
         try:
-            event = parse_event(raw, self._environment)
-            scanner = self._environment.describe_scanner(event.undeclared, has_events=event.has_events)
-            self._scan = replace(self._scan, scanned_resources=event.selected_ids, scanner=scanner)
             self._publisher.owner = None if event.owner_tag else event.owner
             if event.fleet:
                 self._use_fleet_alerts(event)
             else:
                 self._publisher.reminders, self._rule_problems = load_reminders(
-                    self._stack, self._bucket, self._environment
+                    self._stack, event, self._environment
                 )
-            self._tracks_nested = event.nested and not self._is_event_scan and self._stack == self._root
             scanned = pipeline.run_scan(
                 event,
                 redactor,
@@ -232,12 +206,12 @@ class ScanRunner:
             if isinstance(scanned, SkippedScan):
                 return scanned
             self._attributor = scanned.attributor
-            scanned, problems = announce_rule_changes(scanned, self._stack, self._bucket, self._environment)
+            scanned, problems = announce_rule_changes(scanned, self._stack, event, self._environment)
             self._rule_problems += problems
-            self._inputs = build_inputs(event, scanned, self._environment, self._scan.started)
+            self._inputs = build_inputs(event, scanned, self._scan.started)
             if self._attributor and not self._is_event_scan and not scanned.is_destroyed:
                 self._set_owner(event, self._attributor.state)
-            if event.connections and scanner.has_gate and not scanned.allows_revert(event, self._environment):
+            if event.fleet and scanner.has_gate and not scanned.allows_revert(event, self._environment):
                 self._scan = replace(self._scan, scanner=scanner.model_copy(update={"has_gate": False}))
             if scanned.is_partial:
                 scanned_ids = tuple(resource.logical_id for resource in scanned.report.resources)
@@ -252,15 +226,10 @@ class ScanRunner:
             self._emit_metrics(document)
         return document.model_copy(update={"destroyed": True}) if scanned.is_destroyed else document
 
-    @property
-    def _mute(self) -> MuteMode:
-        return "run" if self._is_in_fleet and not self._is_event_scan else ""
-
     def _use_fleet_alerts(self, event: ScanEvent) -> None:
         # Imported lazily: the scanners of listed stacks do not need it.
         from driftwarden.notifications.bursts import admit_alert
 
-        self._is_in_fleet = True
         self._publisher.reminders = NO_REMINDERS
         self._publisher.admit = partial(admit_alert, self._bucket, event.fleet)
 
@@ -304,7 +273,7 @@ class ScanRunner:
 
     def _save_resource_index(self, state: StackState) -> None:
         """Save the index first, so that an edit is either read by this scan or matched to its event."""
-        if self._environment.changes_queue is None or self._is_event_scan:
+        if self._event.changes_queue is None or self._is_event_scan:
             return
         # Imported lazily: most stacks are only scanned on a schedule.
         from driftwarden.scan.change_events.resource_index import build_resource_index, save_resource_index
@@ -365,24 +334,33 @@ class ScanRunner:
             logger.warning("%s", error)
 
 
-def run(raw: object, invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
-    """Handle a scan request. Raises `UsageError`, without a report, if the event names no stack."""
-    ref = extract_stack_ref(raw, environment.source) or parse_event(raw, environment).ref
-    role = environment.role_arn or (raw.get("roleArn") if isinstance(raw, dict) else None)
-    account = parse_role_account(role)
+def _describe_scanner(event: ScanEvent, environment: ScannerEnvironment) -> ScannerInfo:
+    """Return the details that the commands in alerts and reports need."""
+    region, account = environment.alerts_topic_arn.split(":")[3:5]
+    return ScannerInfo(
+        deployment=environment.deployment,
+        account=account,
+        region=region,
+        target=event.scan_target,
+        has_gate=event.has_gate and event.source in event.revert_sources,
+        ignores_undeclared=event.undeclared == "ignore",
+        interval_minutes=max(event.scan_interval_minutes, 24 * 60 if event.has_events else 0),
+    )
+
+
+def run(event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
+    """Scan the stack of a parsed event, and the stacks that are nested in a listed one."""
     deadline = datetime.now(UTC) + invocation.remaining
 
     def scan(target: StackRef, nested: list[StackRef]) -> dict[str, Any]:
-        stack = StackId.from_ref(target, account or invocation.account)
+        update = {} if target == event.ref else {"stack": target.name, "allow_destroyed": True}
         timed = replace(invocation, remaining=deadline - datetime.now(UTC))
         runner = ScanRunner(
-            stack, timed, environment, role if account else None, StackId.from_ref(ref, stack.account)
+            event.model_copy(update=update), timed, environment, event.scan_target or event.stack
         )
-        overrides = {} if target == ref else {"stack": target.name, "allowDestroyed": True}
-        request = raw | overrides if isinstance(raw, dict) else raw
         try:
-            return runner(request)
+            return runner()
         finally:
             nested.extend(runner.nested)
 
-    return scan_with_nested(ref, scan, environment.excluded_nested_stacks)
+    return scan_with_nested(event.ref, scan, event.excluded_nested_stacks)

@@ -1,11 +1,12 @@
-"""Creates the sinks that are enabled in the function's environment."""
+"""Creates the sinks that are enabled for a stack."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import Clients
-from runtime.function import ScannerEnvironment, redactor
+from runtime.function import redactor
+from runtime.scan_event import ScanEvent
 
 if TYPE_CHECKING:
     from driftwarden.notifications.dispatcher import SinkDispatcher
@@ -13,19 +14,14 @@ if TYPE_CHECKING:
 
 
 def build_dispatcher(
-    environment: ScannerEnvironment,
-    clients: Clients,
-    stack_clients: Clients | None,
-    region: str,
-    *,
-    is_in_fleet: bool,
+    event: ScanEvent, topic_arn: str, clients: Clients, stack_clients: Clients | None
 ) -> SinkDispatcher | None:
     """Build the sink dispatcher, or return None if no sink is enabled.
 
     Security Hub accepts findings only from the stack's account and region, so it is skipped without
     `stack_clients`.
     """
-    if not (environment.security_hub or environment.event_bus or environment.chat_topic_arn):
+    if not (event.security_hub or event.event_bus or event.chat_topic_arn):
         return None
     # Imported lazily: most stacks have no sinks.
     from driftwarden.notifications.dispatcher import SinkDispatcher
@@ -33,15 +29,15 @@ def build_dispatcher(
     from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 
     sinks: list[Sink] = []
-    if environment.security_hub and stack_clients:
-        sinks.append(SecurityHubSink(stack_clients, region))
-    if environment.event_bus:
-        sinks.append(EventBridgeSink(clients, environment.event_bus))
+    if event.security_hub and stack_clients:
+        sinks.append(SecurityHubSink(stack_clients, event.region))
+    if event.event_bus:
+        sinks.append(EventBridgeSink(clients, event.event_bus))
     return SinkDispatcher(
         clients=clients,
-        topic_arn=environment.alerts_topic_arn,
+        topic_arn=topic_arn,
         redactor=redactor,
         sinks=sinks,
-        chat_topic=environment.chat_topic_arn,
-        is_in_fleet=is_in_fleet,
+        chat_topic=event.chat_topic_arn,
+        is_in_fleet=bool(event.fleet),
     )

@@ -91,7 +91,7 @@ class ApprovalWorkflow(Construct):
         )
         self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
         """ARN of the revert role of the listed stacks in this account, if there are any."""
-        configure_chat(self, self.requester, config)
+        configure_chat(self.requester, config)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
         self.requesters = self._create_user_policy(

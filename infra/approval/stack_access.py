@@ -48,7 +48,7 @@ def grant_stack_access(
         grant_stack_asset_reads(handler.role, stacks)
         for policy in reads:
             policy.attach_to_role(handler.role)
-        configure_stacks(scope, handler, config, shared, can_write=handler is executor)
+        configure_stacks(handler, config, shared, can_write=handler is executor)
     name = cdk.Stack.of(scope).stack_name
     for statement in (*approval_iam.build_lock_statements(stacks), *_deny_deployment(name, shared)):
         executor.role.add_to_policy(statement)

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from dataclasses import asdict
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
-from constructs import Construct
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.model import SourceKind
-from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
+from infra.assets.settings_layer import add_settings
 from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
 from infra.iam.organization import grant_organization_role
@@ -23,7 +21,6 @@ from infra.shared.function import HandlerFunction
 
 
 def configure_stacks(
-    scope: Construct,
     handler: HandlerFunction,
     config: DeploymentConfig,
     shared: FunctionResources,
@@ -33,14 +30,13 @@ def configure_stacks(
     """Give a function the settings of the stacks and fleets, and access to the control bucket if needed.
 
     Args:
-        scope: Parent of the layer that holds the settings if they do not fit the environment.
         handler: The planner or the executor.
         config: The deployment's stacks and fleets.
         shared: The deployment's shared resources.
         can_write: Whether the function locks stacks.
     """
     function, defaults = handler.function, config.defaults
-    _add_settings(scope, handler, config, lambda table: _build_settings(table, defaults))
+    _add_settings(handler, config, lambda table: _build_settings(table, defaults))
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
@@ -54,17 +50,16 @@ def configure_stacks(
         grant_control_read(handler.role, shared.control.bucket_arn)
 
 
-def configure_chat(scope: Construct, handler: HandlerFunction, config: DeploymentConfig) -> None:
+def configure_chat(handler: HandlerFunction, config: DeploymentConfig) -> None:
     """Let the function that notifies approvers send the requests of stacks with `chat` to the chat topic."""
     if any(table.revert and table.chat for table in config.tables):
         topic = get_chat_topic_arn(config.defaults)
         handler.function.add_environment("CHAT_TOPIC_ARN", topic)
         handler.role.add_to_policy(iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=[topic]))
-        _add_settings(scope, handler, config, lambda table: {"chat": table.chat})
+        _add_settings(handler, config, lambda table: {"chat": table.chat})
 
 
 def _add_settings(
-    scope: Construct,
     handler: HandlerFunction,
     config: DeploymentConfig,
     build: Callable[[WatchedStack | ScheduledFleet], dict[str, object]],
@@ -82,11 +77,7 @@ def _add_settings(
     for fleet in fleets:
         own = {"fleet": fleet.discovery_settings, "revert": fleet.revert}
         settings[fleet.name] = build(fleet) | own
-    text = json.dumps(settings, separators=(",", ":"))
-    if len(text) > MAX_ENV_SETTINGS_CHARS:
-        handler.function.add_layers(create_settings_layer(scope, f"SettingsOf{handler.node.id}", text))
-    else:
-        handler.function.add_environment("REVERTIBLE_STACKS", text)
+    add_settings(handler.function, "REVERTIBLE_STACKS", settings)
     if fleets and config.organization_id:
         grant_organization_role(handler.role, config.organization_id)
         handler.role.add_to_policy(

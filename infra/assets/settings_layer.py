@@ -5,11 +5,14 @@ A layer needs no read permission and is updated together with the function.
 
 from __future__ import annotations
 
+import json
 import tempfile
 from pathlib import Path
 
+import aws_cdk as cdk
 from aws_cdk import aws_lambda as lambda_
-from constructs import Construct
+
+from driftwarden.core.errors import ConfigurationError
 
 PACKAGE = "driftwarden_settings"
 DOCUMENT = "stacks.json"
@@ -18,22 +21,33 @@ MAX_ENV_SETTINGS_CHARS = 2000
 """Larger stack settings go into a layer, because Lambda limits the whole environment to 4 KB."""
 
 
-def create_settings_layer(scope: Construct, name: str, text: str) -> lambda_.LayerVersion:
-    """Create a Lambda layer that contains `driftwarden_settings/stacks.json`.
+def add_settings(function: lambda_.Function, variable: str, document: object) -> None:
+    """Give a function a JSON document in an environment variable, or else in a layer.
 
-    Args:
-        scope: Parent construct.
-        name: Construct id.
-        text: The JSON document, written at synthesis. CDK tokens in it are not resolved.
+    Raises:
+        ConfigurationError: The document needs a layer, and has a token that the function cannot resolve.
     """
+    text = json.dumps(document, separators=(",", ":"))
+    if len(text) <= MAX_ENV_SETTINGS_CHARS:
+        function.add_environment(variable, text)
+        return
+    known = {"Partition": cdk.Aws.PARTITION, "Region": cdk.Aws.REGION, "AccountId": cdk.Aws.ACCOUNT_ID}
+    for name, token in known.items():
+        text = text.replace(token, f"${{AWS::{name}}}")
+    if cdk.Token.is_unresolved(text):
+        raise ConfigurationError(
+            f"The settings of {function.node.path} are too large for its environment, so they cannot "
+            "contain values that are known only at deployment. Use literal values, or fewer tables."
+        )
     folder = Path(tempfile.mkdtemp(prefix="driftwarden-"))
     package = folder / "python" / PACKAGE
     package.mkdir(parents=True)
     (package / "__init__.py").write_text("")
     (package / DOCUMENT).write_text(text)
-    return lambda_.LayerVersion(
-        scope,
-        name,
+    layer = lambda_.LayerVersion(
+        function.node.scope or function,
+        "Settings",
         description="Driftwarden: settings of the watched stacks",
         code=lambda_.Code.from_asset(str(folder)),
     )
+    function.add_layers(layer)

@@ -14,7 +14,7 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
-from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
+from infra.assets.settings_layer import add_settings
 from infra.config.models import ScheduledFleet, WatchedStack
 from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from infra.iam.organization import FORWARDER_ROLE_PREFIX, get_member_role_arn
@@ -79,12 +79,12 @@ class ChangeEventPipeline(Construct):
         self.watcher.function.add_environment("SCAN_QUEUE", queue)
         bucket, keys = (
             self._shared.reports.bucket_arn,
-            [build_fleet_key(name, "scans.json") for name in names],
+            [build_fleet_key(name, "inventory.json") for name in names],
         )
         for statement in (
-            _allow_listing(bucket, keys, "ListFleetScans"),
+            _allow_listing(bucket, keys, "ListInventories"),
             iam.PolicyStatement(
-                sid="ReadFleetScans", actions=["s3:GetObject"], resources=[f"{bucket}/{key}" for key in keys]
+                sid="ReadInventories", actions=["s3:GetObject"], resources=[f"{bucket}/{key}" for key in keys]
             ),
             iam.PolicyStatement(
                 sid="QueueFleetScans",
@@ -175,7 +175,6 @@ class ChangeEventPipeline(Construct):
             queue.add_to_resource_policy(_allow_rule_delivery(queue, rule))
 
     def _create_watcher(self) -> HandlerFunction:
-        text = json.dumps(build_watcher_settings(self._stacks), separators=(",", ":"))
         watcher = HandlerFunction(
             self,
             "Watcher",
@@ -183,14 +182,10 @@ class ChangeEventPipeline(Construct):
             description="starts scans of changed resources",
             shared=self._shared,
             statements=self._build_statements(),
-            environment={
-                **({"WATCHED_STACKS": text} if len(text) <= MAX_ENV_SETTINGS_CHARS else {}),
-                "DEPLOYERS": json.dumps(self._shared.defaults.deployers),
-            },
+            environment={"DEPLOYERS": json.dumps(self._shared.defaults.deployers)},
             timeout_minutes=TIMEOUT_MINUTES,
         )
-        if len(text) > MAX_ENV_SETTINGS_CHARS:
-            watcher.function.add_layers(create_settings_layer(self, "Settings", text))
+        add_settings(watcher.function, "WATCHED_STACKS", ["/".join(stack.identity) for stack in self._stacks])
         suppress_all_resources(watcher.role, XRAY_JUSTIFICATION)
         suppress_wildcard_arns(watcher.role, NESTED_STACK_JUSTIFICATION, self._index_arn)
         return watcher
@@ -226,11 +221,6 @@ class ChangeEventPipeline(Construct):
             max_batching_window=cdk.Duration.seconds(BATCH_WINDOW_SECONDS),
             max_concurrency=2,
         )
-
-
-def build_watcher_settings(stacks: Sequence[WatchedStack]) -> dict[str, str]:
-    """Map each `account/region/stack` to its `undeclared` mode."""
-    return {"/".join(watched.identity): watched.undeclared for watched in stacks}
 
 
 def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -49,9 +48,7 @@ from infra.iam.scanner import (
     get_report_arns,
     get_stack_id,
     get_state_arns,
-    get_state_bucket_name,
 )
-from infra.scanner.schedule import compute_scan_interval
 from infra.shared.context import (
     LOG_RETENTION_BY_DAYS,
     METRICS_NAMESPACE,
@@ -129,57 +126,24 @@ class ScannerFunction(Construct):
             account=stack.account, region=stack.region, stack=stack.qualified_name
         )
 
-    def exclude_nested_stacks(self, stacks: Sequence[WatchedStack]) -> None:
-        """Stop this scanner from scanning the nested stacks in `stacks`, which have their own scanners."""
-        names = sorted(other.name for other in stacks if other.is_nested_in(self.watched))
-        if names:
-            self.function.add_environment("EXCLUDED_NESTED_STACKS", json.dumps(names))
-
     def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
         defaults = shared.defaults
-        role = (
-            {
-                "ROLE_ARN": self.watched.role_arn,
-                EXTERNAL_ID_ENV_VAR: defaults.external_id,
-                EXTRA_READ_ACTIONS_ENV_VAR: " ".join(self.watched.extra_read_actions),
-            }
-            if self.watched.role_arn
-            else {}
-        )
-        attribution = {"ATTRIBUTION": "true"} if self.watched.attribution else {}
-        changes = (
-            {"CHANGES_QUEUE": get_changes_queue_name(shared.defaults)} if self.watched.watch_events else {}
-        )
-        return (
-            role
-            | attribution
-            | changes
-            | self._build_sink_environment(shared)
-            | build_owner_topic_environment(shared.defaults)
-            | {
-                "DEPLOYMENT": shared.defaults.deployment,
-                "SCAN_TARGET": self.watched.name,
-                "SCAN_INTERVAL_MINUTES": str(compute_scan_interval(self.watched)),
-                "SOURCE": self.watched.source.value,
-                "HAS_GATE": json.dumps(self.watched.revert),
-                "REPORTS_BUCKET": shared.reports.bucket_name,
-                "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
-                "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
-                "CONTROL_BUCKET": shared.control.bucket_name,
-                "STATE_BUCKET": get_state_bucket_name(self.watched),
-                "STATE_PREFIX": self.watched.state_prefix,
-                "METRICS": shared.defaults.metrics,
-                "SNAPSHOT_KEY_ARN": shared.key.key_arn,
-            }
-        )
-
-    def _build_sink_environment(self, shared: FunctionResources) -> dict[str, str]:
-        watched = self.watched
-        hub = {"SECURITY_HUB": "true"} if watched.security_hub else {}
-        bus = {"EVENT_BUS": watched.event_bus} if watched.event_bus else {}
-        chat = {"CHAT_TOPIC_ARN": get_chat_topic_arn(shared.defaults)} if watched.chat else {}
-        url = shared.defaults.heartbeat_url
-        return hub | bus | chat | ({"HEARTBEAT_URL": url} if url else {})
+        role = {
+            EXTERNAL_ID_ENV_VAR: defaults.external_id,
+            EXTRA_READ_ACTIONS_ENV_VAR: " ".join(self.watched.extra_read_actions),
+        }
+        return {
+            **(role if self.watched.role_arn else {}),
+            **({"HEARTBEAT_URL": defaults.heartbeat_url} if defaults.heartbeat_url else {}),
+            **build_owner_topic_environment(defaults),
+            "DEPLOYMENT": defaults.deployment,
+            "REPORTS_BUCKET": shared.reports.bucket_name,
+            "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
+            "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
+            "CONTROL_BUCKET": shared.control.bucket_name,
+            "METRICS": defaults.metrics,
+            "SNAPSHOT_KEY_ARN": shared.key.key_arn,
+        }
 
     def _create_log_group(self, shared: FunctionResources) -> logs.LogGroup:
         return logs.LogGroup(

@@ -15,7 +15,7 @@ from constructs import Construct
 
 from driftwarden.fleet.deployment import ScanTarget, StackScanTarget
 from infra.config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval
-from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+from infra.config.models import ScheduledFleet, WatchedStack
 from infra.iam.principals import allow_key_use, create_service_principal
 from infra.iam.scanner import get_stack_id, get_state_bucket_name
 from infra.shared.context import DeploymentResources
@@ -59,7 +59,6 @@ class ScanSchedule(Construct):
     ) -> None:
         super().__init__(scope, construct_id)
         defaults = shared.defaults
-        event = build_scan_event(watched, defaults)
         create_schedule(
             self,
             "Schedule",
@@ -67,7 +66,7 @@ class ScanSchedule(Construct):
             settings=watched,
             shared=shared,
             create_target=partial(targets.LambdaInvoke, scanner),
-            event=event,
+            event={"stack": watched.name, "region": watched.region},
             role=scheduler_role.grant_invoke(scanner),
         )
         target = StackScanTarget(
@@ -80,7 +79,7 @@ class ScanSchedule(Construct):
             source=watched.source,
             state_bucket=get_state_bucket_name(watched),
             state_prefix=watched.state_prefix,
-            event=event,
+            owner=None if defaults.owner_tag else watched.owner or "",
         )
         publish_scan_target(self, target)
 
@@ -156,17 +155,6 @@ def create_schedule(
     override_logical_id(schedule, logical_id)
     # Otherwise the first invocation can happen before the role has its policy.
     schedule.node.add_dependency(role.node.find_child("DefaultPolicy"))
-
-
-def build_scan_event(watched: WatchedStack, defaults: DeploymentDefaults) -> dict[str, Any]:
-    """Build the Lambda event for a scheduled scan."""
-    return {
-        "stack": watched.name,
-        "region": watched.region,
-        "undeclared": watched.undeclared,
-        **({"owner": watched.owner} if watched.owner else {}),
-        **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
-    }
 
 
 def compute_window_minutes(settings: WatchedStack | ScheduledFleet) -> int:

@@ -56,6 +56,7 @@ from infra.scanner.schedule import (
     create_scheduler_role,
     publish_scan_target,
 )
+from infra.scanner.settings import add_fleet_settings
 from infra.shared.context import FunctionResources
 from infra.shared.function import HandlerFunction, create_log_group
 from infra.shared.state_machine import create_state_machine
@@ -125,14 +126,14 @@ class FleetInfrastructure(Construct):
         self._scanner = self._create_function(
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
-        interval = max((compute_scan_interval(fleet) for fleet in config.fleets), default=0)
-        self._scanner.function.add_environment("SCAN_INTERVAL_MINUTES", str(interval))
         self._coordinator = self._create_function(
             "Coordinator",
             "coordinate_fleet",
             "discovers fleet stacks and summarizes runs",
             self._build_coordinator_statements(),
         )
+        for handler in (self._scanner, self._coordinator):
+            add_fleet_settings(handler.function, config.fleets, config.defaults)
         if url := config.defaults.heartbeat_url:
             self._coordinator.function.add_environment("HEARTBEAT_URL", url)
         self._configure_exclusions()
@@ -183,6 +184,15 @@ class FleetInfrastructure(Construct):
         )
         yield iam.PolicyStatement(
             actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "events/scan")
+        )
+        inventories = [build_fleet_key(fleet.name, "inventory.json") for fleet in self._fleets]
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject"], resources=[f"{self._reports}/{key}" for key in inventories]
+        )
+        yield iam.PolicyStatement(
+            actions=["s3:ListBucket"],
+            resources=[self._reports],
+            conditions={"StringEquals": {"s3:prefix": inventories}},
         )
         if self._config.organization_id:
             yield iam.PolicyStatement(
@@ -326,26 +336,13 @@ class FleetInfrastructure(Construct):
         return machine
 
     def _build_machine_props(self, fleet: ScheduledFleet) -> FleetMachineProps:
-        defaults = self._shared.defaults
-        connections = {
-            "attribution": fleet.attribution,
-            "changesQueue": get_changes_queue_name(defaults) if fleet.watch_events else None,
-            "securityHub": fleet.security_hub,
-            "hasGate": fleet.revert,
-            "eventBus": fleet.event_bus,
-            "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
-        }
         return FleetMachineProps(
             partition=cdk.Aws.PARTITION,
             coordinator_arn=self._coordinator.function.function_arn,
             scanner_arn=self._scanner.function.function_arn,
             coordinator_input={
                 "fleet": fleet.discovery_settings,
-                "undeclared": fleet.undeclared,
-                "intervalMinutes": compute_scan_interval(fleet),
                 "maxConcurrency": fleet.max_concurrency,
-                "connections": {name: value for name, value in connections.items() if value},
-                **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
                 **self._watched,
                 **self._config.build_precedence_settings(fleet),
             },

@@ -13,6 +13,7 @@ from infra.iam.reads import create_shared_read_policies, uses_default_read_polic
 from infra.scanner.function import ScannerFunction
 from infra.scanner.monitoring import ScannerAlarms
 from infra.scanner.schedule import ScanSchedule, SchedulerRole
+from infra.scanner.settings import add_stack_settings
 from infra.shared.context import FunctionResources
 from infra.stacks.base import DeploymentStack, add_code_assets
 from infra.stacks.main import DriftwardenStack
@@ -44,7 +45,7 @@ class ScannerGroup:
             shared=self._shared,
             reads=self._read_policies if uses_default_read_policy(watched) else (),
         )
-        scanner.exclude_nested_stacks(all_watched)
+        add_stack_settings(scanner.function, watched, defaults, all_watched)
         ScanSchedule(
             self._scope,
             f"Schedule-{suffix}",

@@ -190,8 +190,17 @@ class MemoryHub:
             index = build_resource_index(state, account=account, scanner="arn:")
             self.objects[build_resource_index_key(index.stack_id)] = index.to_json_bytes()
             role = f"arn:aws:iam::{account}:role/reader"
-            scans.append({"stack": ref.name, "region": region, "source": "cdkd", "roleArn": role})
-        self.objects["fleets/all/scans.json"] = json.dumps(scans).encode()
+            scans.append(
+                {
+                    "account": account,
+                    "region": region,
+                    "stack": ref.name,
+                    "roleArn": role,
+                    "statePrefix": "cdkd",
+                }
+            )
+        inventory = {"schemaVersion": 1, "fleet": "all", "members": scans}
+        self.objects["fleets/all/inventory.json"] = json.dumps(inventory).encode()
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if operation == "ListObjectsV2":
@@ -222,7 +231,7 @@ def test_burst_loses_no_edit_and_leaves_half_of_each_quota(
     monkeypatch.setattr(
         BaseClient, "_make_api_call", lambda _, operation, request: hub.call(operation, request)
     )
-    monkeypatch.setattr("process_change_events.routing._cache", {})
+    monkeypatch.setattr("runtime.object_cache._cache", {})
     variables = {
         "REPORTS_BUCKET": "reports",
         "REPORTS_BUCKET_OWNER": ACCOUNTS[0],

@@ -221,9 +221,7 @@ def test_failed_shard_affects_only_its_accounts(fleet: FleetHarness) -> None:
     fleet.run_step("accounts")
     fleet.event_overrides = {"shards": [0, 1], "shard": 1}
     fleet.run_step("list")
-    assert [[scan["roleArn"] for scan in group] for group in fleet.list_groups()] == [
-        [build_role_arn(ACCOUNTS[1])]
-    ]
+    assert [[scan["account"] for scan in group] for group in fleet.list_groups()] == [[ACCOUNTS[1]]]
     (alert,) = fleet.harness.alerts()
     assert ACCOUNTS[0] in alert["Message"]
 

@@ -33,7 +33,8 @@ def test_region_of_the_european_sovereign_cloud_is_accepted() -> None:
     assert parse_event({"stack": "Shop", "region": "eusc-de-east-1"}, ENVIRONMENT).region == "eusc-de-east-1"
 
 
-def test_environment_fills_missing_fields() -> None:
-    environment = ENVIRONMENT.model_copy(update={"state_bucket": "state", "state_prefix": "cdkd"})
-    event = parse_event({"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}, environment)
-    assert (event.state_bucket, event.state_prefix, event.role_arn) == ("state", "cdkd", None)
+def test_variable_of_a_local_run_takes_precedence_over_the_event(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("STATE_BUCKET", "state")
+    raw = {"stack": "Shop", "region": "us-east-1", "stateBucket": "other", "statePrefix": "team"}
+    event = parse_event(raw, ENVIRONMENT)
+    assert (event.state_bucket, event.state_prefix, event.role_arn) == ("state", "team", None)

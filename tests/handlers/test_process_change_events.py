@@ -13,7 +13,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-import process_change_events.routing
+import runtime.object_cache
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
@@ -52,9 +52,7 @@ class ChangeEventHarness:
 
     def watch(self, *stacks: str, queues: tuple[str, ...] = ("orders", "retry")) -> None:
         """Watch the stacks and store their resource indexes."""
-        self._environment.setenv(
-            "WATCHED_STACKS", json.dumps({f"/us-east-1/{name}": "report" for name in stacks})
-        )
+        self._environment.setenv("WATCHED_STACKS", json.dumps([f"/us-east-1/{name}" for name in stacks]))
         for name in stacks:
             ref = StackRef(name, "us-east-1")
             records = {
@@ -95,7 +93,7 @@ class ChangeEventHarness:
 
 @pytest.fixture
 def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
-    monkeypatch.setattr(process_change_events.routing, "_cache", {})
+    monkeypatch.setattr(runtime.object_cache, "_cache", {})
     changes = ChangeEventHarness(harness, monkeypatch)
     changes.watch("Shop")
     return changes
@@ -119,7 +117,6 @@ def test_write_starts_scan_of_resource(changes: ChangeEventHarness) -> None:
             {
                 "stack": "Shop",
                 "region": "us-east-1",
-                "undeclared": "report",
                 "postponed": 0,
                 "touched": [
                     {"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "deployer": False, "event": ANY}
@@ -312,4 +309,4 @@ def test_write_to_a_nested_stack_starts_its_scan(changes: ChangeEventHarness) ->
     changes.watch("Shop~Data")
     changes.watch("Shop", queues=())
     changes.send(make_write_event())
-    assert [(scan["stack"], scan["undeclared"]) for _, scan in changes.started] == [("Shop~Data", "report")]
+    assert [scan["stack"] for _, scan in changes.started] == ["Shop~Data"]

@@ -200,20 +200,13 @@ class TestInvalidEvent:
             ({"stack": "S" * 600}, "stack"),
         ],
     )
-    def test_invalid_field_is_named_and_alerted(
+    def test_invalid_field_is_named_and_pages_nobody(
         self, harness: Any, event: dict[str, Any], stub_scan: Factory, change: dict[str, Any], word: str
     ) -> None:
         stub_scan(CLEAN)
-        with pytest.raises(DriftwardenError, match=f"UsageError: .*{word}"):
+        with pytest.raises(DriftwardenError, match=f"not a scan request: {word}"):
             harness.invoke({**event, **change})
-        (alert,) = harness.alerts()
-        assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
-
-    def test_a_stack_without_a_region_is_still_reported(self, harness: Any, stub_scan: Factory) -> None:
-        stub_scan(CLEAN)
-        with pytest.raises(DriftwardenError, match="region: Field required"):
-            harness.invoke({"stack": "Shop"})
-        assert "latest/123456789012/unknown/Shop.json" in harness.stored()
+        assert (harness.alerts(), harness.stored()) == ([], [])
 
     @pytest.mark.parametrize("event", [{}, [], None, "Shop", {"stack": ""}, {"stack": 7}])
     def test_an_event_without_a_stack_is_refused(self, harness: Any, stub_scan: Factory, event: Any) -> None:
@@ -229,29 +222,6 @@ class TestInvalidEvent:
         with pytest.raises(DriftwardenError) as caught:
             harness.invoke({**event, "password": "canary"})
         assert "canary" not in str(caught.value) + harness.log() + json.dumps(harness.alerts())
-
-    @pytest.mark.parametrize(
-        ("variable", "field", "requested"),
-        [
-            ("STATE_BUCKET", "stateBucket", "attacker"),
-            ("STATE_PREFIX", "statePrefix", "other"),
-            ("ROLE_ARN", "roleArn", "arn:aws:iam::444455556666:role/other"),
-        ],
-    )
-    def test_event_cannot_override_environment(
-        self,
-        harness: Any,
-        event: dict[str, Any],
-        stub_scan: Factory,
-        monkeypatch: pytest.MonkeyPatch,
-        variable: str,
-        field: str,
-        requested: str,
-    ) -> None:
-        stub_scan(CLEAN)
-        monkeypatch.setenv(variable, "arn:aws:iam::111122223333:role/reader")
-        with pytest.raises(DriftwardenError, match=f"ConfigurationError: .*{field}"):
-            harness.invoke({**event, field: requested})
 
 
 class TestEnvironment:

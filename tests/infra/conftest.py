@@ -12,6 +12,7 @@ import pytest
 
 # Import before the CDK: this selects the Node.js binary.
 import infra
+from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from tests.support.workers import build_once
 
 ROOT = Path(infra.__file__).parent
@@ -64,6 +65,15 @@ class SynthesizedApp:
     def find_resources(self, name: str) -> dict[str, dict[str, Any]]:
         """Return the properties of all resources of a type, by logical id."""
         return {key: r["Properties"] for key, r in self.resources.items() if r["Type"] == name}
+
+    def get_settings(self, prefix: str) -> dict[str, ScannerSettings]:
+        """Return the settings in the environment of a function. Each intrinsic function becomes `token`."""
+        functions = self.find_resources("AWS::Lambda::Function")
+        (function,) = (item for key, item in functions.items() if key.startswith(prefix))
+        value = function["Environment"]["Variables"][SETTINGS_ENV_VAR]
+        parts = [value] if isinstance(value, str) else value["Fn::Join"][1]
+        document = json.loads("".join(part if isinstance(part, str) else "token" for part in parts))
+        return {name: ScannerSettings.model_validate(fields) for name, fields in document.items()}
 
     def get_scanner_statements(self, stack: str) -> list[dict[str, Any]]:
         """Return the allow statements of a watched stack's scanner role."""

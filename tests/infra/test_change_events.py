@@ -103,7 +103,7 @@ def test_watcher_has_least_privilege(
 def test_watcher_environment_lists_deployers_and_revert_roles(example: SynthesizedApp) -> None:
     watcher = find_by_prefix(example.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     variables = watcher["Environment"]["Variables"]
-    assert json.loads(variables["WATCHED_STACKS"]) == {"/eu-central-1/Shop": "drift"}
+    assert json.loads(variables["WATCHED_STACKS"]) == ["/eu-central-1/Shop"]
     assert json.loads(variables["DEPLOYERS"]) == ["arn:aws:sts::111122223333:assumed-role/pipeline/*"]
     assert "GateWriterRole" in json.dumps(variables["OWN_ROLES"])
 
@@ -122,11 +122,10 @@ def test_only_event_watched_scanner_writes_index_and_requeues(example: Synthesiz
     assert set(find_statement(shop, "PostponeScans")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
     assert "names/" not in json.dumps(billing)
     assert "PostponeScans" not in {statement.get("Sid") for statement in billing}
-    functions = example.find_resources("AWS::Lambda::Function")
     for stack, queue in (("Shop", "Driftwarden-changes"), ("Billing", None)):
-        variables = find_by_prefix(functions, f"Scan{stack}")["Environment"]["Variables"]
-        assert variables.get("CHANGES_QUEUE") == queue
-        assert int(variables["SCAN_INTERVAL_MINUTES"]) > 0
+        settings = example.get_settings(f"Scan{stack}")[""]
+        assert (settings.scan_target, settings.changes_queue) == (stack, queue)
+        assert settings.scan_interval_minutes > 0
     assert (
         find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")["QueueName"]
         == "Driftwarden-changes"

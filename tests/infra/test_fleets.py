@@ -4,20 +4,26 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+import aws_cdk as cdk
 import pytest
+from aws_cdk import aws_lambda as lambda_
 
 from coordinate_fleet.metrics import compute_metrics
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.report import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
-from infra.config.models import load_config
+from infra.assets.settings_layer import PACKAGE
+from infra.config.models import DeploymentDefaults, ScheduledFleet, load_config
+from infra.scanner.settings import add_fleet_settings
 from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
 from infra.stacks.fleet_monitoring import DASHBOARD_METRICS
+from runtime.function import ScannerEnvironment
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions
 
@@ -144,11 +150,35 @@ def test_first_run_waits_for_the_reader_policies(fleets: SynthesizedApp) -> None
     assert policies <= set(coordinator["DependsOn"])
 
 
-def test_definition_includes_sink_settings(fleets: SynthesizedApp) -> None:
-    machines = fleets.find_resources("AWS::StepFunctions::StateMachine")
-    definitions = {name: json.dumps(item["DefinitionString"]) for name, item in machines.items()}
-    connected = {name: '"securityHub\\":true' in text.replace(" ", "") for name, text in definitions.items()}
-    assert [name.startswith("Machineshops") for name, enabled in connected.items() if enabled] == [True]
+def test_functions_get_the_settings_of_each_fleet(fleets: SynthesizedApp) -> None:
+    settings = fleets.get_settings("Scanner")
+    assert settings == fleets.get_settings("Coordinator")
+    assert [name for name, fleet in settings.items() if fleet.security_hub] == ["shops"]
+    assert all(fleet.scan_interval_minutes for fleet in settings.values())
+
+
+def test_settings_of_many_fleets_reach_the_function_through_a_layer(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    app = cdk.App(outdir=str(tmp_path))
+    code, python = lambda_.Code.from_inline("pass"), lambda_.Runtime.PYTHON_3_12
+    function = lambda_.Function(cdk.Stack(app, "Stack"), "F", code=code, handler="a.b", runtime=python)
+    tables = [ScheduledFleet(name=f"fleet-{number}", chat=True) for number in range(40)]
+    add_fleet_settings(function, tables, DeploymentDefaults())
+    app.synth()
+    (layer,) = tmp_path.glob("asset.*/python")
+    monkeypatch.syspath_prepend(layer)
+    monkeypatch.delitem(sys.modules, PACKAGE, raising=False)
+    monkeypatch.setenv("AWS_REGION", "cn-north-1")
+    monkeypatch.setenv("REPORTS_BUCKET_OWNER", "111122223333")
+    try:
+        environment = ScannerEnvironment.load(
+            {"REPORTS_BUCKET": "r", "ALERTS_TOPIC_ARN": "arn:aws:sns:r:1:t"}
+        )
+    finally:
+        del sys.modules[PACKAGE]
+    topic = "arn:aws-cn:sns:cn-north-1:111122223333:Driftwarden-chat"
+    assert [fleet.chat_topic_arn for fleet in environment.settings.values()] == [topic] * 40
 
 
 def test_dashboard_shows_every_metric(fleets: SynthesizedApp) -> None:
@@ -181,7 +211,6 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
         for name, item in fleets.find_resources("AWS::Lambda::Function").items()
         if name.startswith("Scanner")
     ]
-    assert int(scanner["SCAN_INTERVAL_MINUTES"]) > 0
     assert get_owner_topic_name(scanner["OWNER_TOPICS"], "team-shop") == topic_by_endpoint["shop@example.com"]
     publish_statements = [
         statement

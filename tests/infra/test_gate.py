@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fnmatch
 import json
+import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, ClassVar, Final
@@ -700,5 +701,6 @@ class TestConfiguration:
             "DECIDE_ARN": "d",
         }
         environment = GateEnvironment.load(required)
+        del sys.modules["driftwarden_settings"]  # The scanners of later tests would read it.
         assert len(environment.tables) == 40
         assert environment.tables[f"us-east-1/Stack{'x' * 60}39"].state_prefix == "other"

@@ -11,7 +11,7 @@ import aws_cdk as cdk
 import pytest
 from aws_cdk import aws_iam as iam
 
-from coordinate_fleet.event import parse_event
+from coordinate_fleet.event import FleetEnvironment, parse_event
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment import has_own_name
@@ -322,21 +322,23 @@ def test_each_step_of_a_sharded_run_gets_a_valid_event() -> None:
         partition="aws",
         coordinator_arn="coordinator",
         scanner_arn="scanner",
-        coordinator_input={"fleet": {"name": "all"}, "undeclared": "drift"},
+        coordinator_input={"fleet": {"name": "all"}},
         fleet="all",
         max_concurrency=20,
         is_sharded=True,
     )
     states = build_fleet_definition(props)["States"]
     values = {"run": "run-1", "started": "", "executionInput": {}, "shard": 1, "shards": [0, 1]}
-    events = []
+    events, environment = [], FleetEnvironment.model_construct(settings={})
     for task in (
         states["ListAccounts"],
         states["ListStacks"]["ItemProcessor"]["States"]["ListShard"],
         states["Discover"],
     ):
         fields = {key.removesuffix(".$"): value for key, value in task["Parameters"]["Payload"].items()}
-        events.append(parse_event({key: values.get(key, value) for key, value in fields.items()}))
+        events.append(
+            parse_event({key: values.get(key, value) for key, value in fields.items()}, environment)
+        )
     assert [(event.step, event.shard, event.shards) for event in events] == [
         ("accounts", 0, None),
         ("list", 1, [0, 1]),

@@ -213,12 +213,8 @@ def test_sink_permissions_are_opt_in_and_scoped(
     )
 
 
-def test_sink_environment_is_per_stack(example: SynthesizedApp) -> None:
-    connected = {"SECURITY_HUB", "EVENT_BUS", "CHAT_TOPIC_ARN"}
-    variables = {
-        key.partition("@")[0]: function["Environment"]["Variables"].keys() & connected
-        for key, function in example.find_resources("AWS::Lambda::Function").items()
-        if key.startswith("Scan")
-    }
-    assert {name[:8] for name, actual in variables.items() if actual} == {"ScanShop"}
-    assert connected in variables.values()
+def test_sink_settings_are_per_stack(example: SynthesizedApp) -> None:
+    for stack, is_connected in (("Shop", True), ("Billing", False)):
+        settings = example.get_settings(f"Scan{stack}")[""]
+        sinks = (settings.security_hub, settings.event_bus, settings.chat_topic_arn)
+        assert set(map(bool, sinks)) == {is_connected}

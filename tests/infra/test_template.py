@@ -420,14 +420,10 @@ def member_defaults(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
 
 def test_scanner_and_gate_use_the_state_bucket_of_the_member_account(member_defaults: SynthesizedApp) -> None:
     functions = member_defaults.find_resources("AWS::Lambda::Function")
-    scanner, planner = (
-        find_by_prefix(functions, name)["Environment"]["Variables"] for name in ("ScanShop", "GatePlan")
-    )
-    assert scanner["STATE_BUCKET"] == "cdkd-state-444455556666"
-    assert (
-        json.loads(planner["REVERTIBLE_STACKS"])["444455556666/us-east-1/Shop"]["stateBucket"]
-        == scanner["STATE_BUCKET"]
-    )
+    planner = find_by_prefix(functions, "GatePlan")["Environment"]["Variables"]
+    table = json.loads(planner["REVERTIBLE_STACKS"])["444455556666/us-east-1/Shop"]
+    scanner = member_defaults.get_settings("ScanShop")[""]
+    assert scanner.state_bucket == table["stateBucket"] == "cdkd-state-444455556666"
 
 
 def test_defaults_detect_a_dead_scanner_without_custom_metrics(member_defaults: SynthesizedApp) -> None:

@@ -14,6 +14,10 @@ class UsageError(DriftwardenError):
     """The request is invalid, such as an unknown stack or conflicting flags."""
 
 
+class StackNotWatched(UsageError):
+    """No scanner of the deployment is responsible for the stack."""
+
+
 class ConfigurationError(DriftwardenError):
     """A configuration value is missing or invalid."""
 

@@ -50,14 +50,20 @@ class ScanTarget(BaseModel):
 
 
 class StackScanTarget(ScanTarget):
-    """The scanner of a listed stack. `event` is the Lambda event that its schedule sends."""
+    """The scanner of a listed stack.
+
+    Attributes:
+        owner: Empty if the stack has none, and None if a tag can set it.
+        event: The settings that a scanner of release 0.3.0 needs in each event.
+    """
 
     account: str
     region: str
     source: SourceKind = SourceKind.CDKD
     state_bucket: str
     state_prefix: str
-    event: dict[str, Any]
+    owner: str | None = None
+    event: dict[str, Any] = {}
 
     @property
     def stack_id(self) -> StackId:

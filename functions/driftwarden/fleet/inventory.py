@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import chain, zip_longest
-from typing import Final, Literal, Self, TypeVar
+from typing import Any, Final, Literal, Self, TypeVar
 
 from pydantic import Field
 
@@ -102,6 +102,7 @@ class StackInventory(VersionedModel):
         global_regions: The regions that log the global services of each account's stacks.
         exclusions: Those that the last run applied.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
+        local_settings: The `ScannerSettings` of a run without deployed settings. A deployment ignores them.
     """
 
     schema_version: Literal[1] = 1
@@ -117,6 +118,7 @@ class StackInventory(VersionedModel):
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
     excluded: list[FleetMember] = Field(default=[])
+    local_settings: dict[str, Any] = Field(default={})
 
     def mark_alerted(self) -> Self:
         """Return a copy in which no alert is due."""
@@ -142,6 +144,12 @@ class InventoryChanges:
     def needs_notification(self) -> bool:
         """Whether stacks were removed or new failures occurred. New stacks need no notification."""
         return bool(self.removed or self.new_failures)
+
+
+def build_scan_request(fleet: str, stack: StackId) -> dict[str, Any]:
+    """Return the scanner's event for a full scan of a fleet's stack."""
+    place = {"account": stack.account, "region": stack.region, "source": stack.source.value}
+    return {"fleet": fleet, "stack": stack.name, **place}
 
 
 def refresh_accounts(

@@ -9,6 +9,7 @@ from typing import Any
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
+from driftwarden.fleet.inventory import build_scan_request
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,14 +30,12 @@ def find_stack_scanner(deployment: Deployment, stack: StackId) -> StackScanner:
     listed = {target.stack_id: target for target in deployment.list_targets(StackScanTarget)}
     for name in stack.ref.lineage:
         if target := listed.get(replace(stack, name=name)):
-            return StackScanner(target.arn, target.event | {"stack": stack.name})
+            return StackScanner(target.arn, target.event | {"stack": stack.name, "region": stack.region})
     for fleet in deployment.list_targets(FleetScanTarget):
         inventory = fleet.load_inventory(deployment.reports)
         for member in inventory.members if inventory else ():
             if member.stack_id == stack:
-                names = {"stack", "region", "source", "role_arn", "state_bucket", "state_prefix"}
-                event = member.model_dump(mode="json", by_alias=True, include=names)
-                return StackScanner(fleet.scanner_arn, event | {"fleet": fleet.name, "nested": False})
+                return StackScanner(fleet.scanner_arn, build_scan_request(fleet.name, stack))
     raise UsageError(f"Stack {stack.description} is not watched.")
 
 

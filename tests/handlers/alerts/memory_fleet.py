@@ -78,8 +78,7 @@ class MemoryFleet:
 
     def scan(self, stack: str, **fields: Any) -> None:
         """Send the fleet's request for a stack to the scanner, with more fields."""
-        requests = json.loads(self.account.objects["fleets/all/scans.json"])
-        (request,) = (request for request in requests if request["stack"] == stack)
+        request = {"fleet": "all", "stack": stack, "region": "us-east-1", "source": "cloudformation"}
         scan_stack(request | fields, self.account._create_context())
 
     def _install_clock(self, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,7 +19,7 @@ from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageE
 from record_decision.inputs import CancellationInput, DecisionInput
 from runtime.function import ScannerEnvironment
 from runtime.gate import FindingsRequest, RevertRequest, parse_input
-from runtime.scan_event import ScanEvent, extract_stack_ref, parse_event
+from runtime.scan_event import ScanEvent, parse_event
 
 SCAN: dict[str, Any] = {
     "stack": "Shop",
@@ -78,14 +78,13 @@ def mutate_event(draw: st.DrawFn, event: dict[str, Any]) -> Any:
 @settings(max_examples=80, deadline=None)
 @given(mutate_event(SCAN))
 def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
-    named = extract_stack_ref(event)
     try:
         parsed = parse_event(event, ENVIRONMENT)
     except (UsageError, ConfigurationError) as error:
         assert str(error).startswith("The event ")
     else:
         assert isinstance(parsed, ScanEvent)
-        assert parsed.ref == named
+        assert (parsed.stack, parsed.region) == (event["stack"], event["region"])
 
 
 @settings(max_examples=60, deadline=None)

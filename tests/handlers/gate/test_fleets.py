@@ -178,7 +178,7 @@ def test_scanner_offers_the_gate_only_where_it_can_revert(
     monkeypatch.delenv("STATE_BUCKET")
     member = Member.create(MEMBER, has_revert_role=has_revert_role)
     event = {"stack": "Shop", "region": REGION, "roleArn": get_role(MEMBER)}
-    gate.harness.invoke({**event, "connections": {"hasGate": has_gate}})
+    gate.harness.invoke({**event, "fleet": "all", "hasGate": has_gate})
     report = gate.harness.report(build_latest_key(member.stack))
     assert (len(report["findings"]), report["scanner"]["hasGate"]) == (1, is_offered)
 

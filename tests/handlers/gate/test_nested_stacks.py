@@ -50,7 +50,7 @@ def test_unreadable_parent_does_not_stop_nested_scans(nested: Any) -> None:
 
 
 def test_stacks_with_another_scanner_are_skipped(nested: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert "nested" not in nested.harness.invoke(EVENT | {"nested": False})
+    assert "nested" not in nested.harness.invoke(EVENT | {"fleet": "all"})
     monkeypatch.setenv("EXCLUDED_NESTED_STACKS", '["Shop~Data"]')
     assert "nested" not in nested.harness.invoke(EVENT)
 

@@ -58,7 +58,6 @@ def test_doctor_checks_stacks_instead_of_a_bucket(
         region=REGION,
         state_bucket=BUCKET,
         state_prefix="cdkd",
-        event={},
     )
     outputs = {"ReportsBucket": "reports", "StackScanTarget1": target.model_dump_json()}
     cloudformation.deploy("Driftwarden", {}, outputs=outputs)

@@ -62,7 +62,6 @@ def deploy() -> None:
         region=REGION,
         state_bucket=BUCKET,
         state_prefix="cdkd",
-        event={},
     )
     create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
     put_state("Shop", {})

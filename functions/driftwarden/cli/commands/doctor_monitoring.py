@@ -132,9 +132,7 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
 def _list_critical_alerts(deployment: Deployment) -> list[dict[str, Any]]:
     """Return the message attributes of a new critical finding in each watched stack."""
     alerts = [
-        _describe_alert(
-            scanner.stack_id, UNKNOWN if "ownerTag" in scanner.event else scanner.event.get("owner")
-        )
+        _describe_alert(scanner.stack_id, UNKNOWN if scanner.owner is None else scanner.owner or None)
         for scanner in deployment.list_targets(StackScanTarget)
     ]
     for fleet in deployment.list_targets(FleetScanTarget):

@@ -1,0 +1,53 @@
+"""The settings that a deployment gives to its scanners, for listed stacks and fleets alike."""
+
+from datetime import timedelta
+from typing import Final
+
+from pydantic import Field
+
+from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.json_model import JsonModel
+from driftwarden.core.model import SourceKind
+from driftwarden.core.settings import Source
+from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
+
+SETTINGS_ENV_VAR: Final = "SCANNER_SETTINGS"
+"""A JSON object with the `ScannerSettings` of each fleet by name, or of a listed stack under the key ""."""
+
+
+class ScannerSettings(JsonModel):
+    """How to scan the stacks of one `[[stacks]]` or `[[fleets]]` table.
+
+    For a fleet, discovery supplies the source, the role, the state location and the owner of each stack.
+
+    Attributes:
+        scan_target: Name of the listed stack, which is in `target_region`.
+        excluded_nested_stacks: Names of the nested stacks that have their own scanners.
+        owner: Owner to use if the stack has no tag with the key `owner_tag`.
+        scan_interval_minutes: Longest time between two scheduled scans or runs; 0 if unknown.
+        has_gate: Whether the approval gate reverts the stacks that have one of `revert_sources`.
+    """
+
+    scan_target: str = ""
+    target_region: str = ""
+    excluded_nested_stacks: list[str] = Field(default=[])
+    source: Source = SourceKind.CDKD
+    role_arn: str | None = Field(default=None, pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
+    state_bucket: str | None = None
+    state_prefix: str | None = None
+    owner: str | None = Field(default=None, max_length=256)
+    owner_tag: str | None = Field(default=None, max_length=128)
+    undeclared: UndeclaredMode = "drift"
+    scan_interval_minutes: int = Field(default=0, ge=0)
+    has_gate: bool = False
+    revert_sources: list[Source] = Field(default=list(SourceKind))
+    attribution: bool = False
+    changes_queue: str | None = None
+    security_hub: bool = False
+    event_bus: str | None = None
+    chat_topic_arn: str | None = None
+
+    @property
+    def is_frequent(self) -> bool:
+        """Whether a fleet's runs skip unchanged stacks. With rarer runs, those would wait well over a day."""
+        return 2 * timedelta(minutes=self.scan_interval_minutes) <= FULL_SCAN_INTERVAL
