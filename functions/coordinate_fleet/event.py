@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationInfo, field_validator
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.errors import UsageError
@@ -63,6 +63,13 @@ class FleetEvent(BaseModel):
     watched_parents: list[str] = []
     shards: list[int] | None = None
     shard: int = 0
+
+    @field_validator("fleet")
+    @classmethod
+    def _drop_exclude(cls, fleet: dict[str, Any], info: ValidationInfo) -> dict[str, Any]:
+        """Let a run that 0.3.0 started finish. Discovery fails instead of scanning excluded stacks."""
+        is_last_step = info.data.get("step") == "summarize"
+        return {name: value for name, value in fleet.items() if not (is_last_step and name == "exclude")}
 
     @property
     def name(self) -> str:

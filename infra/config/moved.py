@@ -9,8 +9,8 @@ from itertools import product
 from typing import Any, Final
 
 _STORE_STEP: Final = (
-    "Deploy. Do this first, because the earlier release rejects a file with these lines, and then applies no "
-    "rule.\n  3. At once, run `driftwarden rules show > ignore.toml`, append the lines below, and run "
+    "Deploy. Do not change the rule file yet: the earlier release would reject it, and apply no rule.\n"
+    "  3. At once, run `driftwarden rules show > ignore.toml`, append the lines below, and run "
     "`driftwarden rules store ignore.toml`."
 )
 

@@ -291,6 +291,15 @@ def test_findings_close_for_a_destroyed_stack_but_not_one_that_left(
     assert bool(history["destroyedAt"]) is is_destroyed
 
 
+def test_run_with_the_earlier_exclude_setting_finishes_but_discovers_nothing(fleet: FleetHarness) -> None:
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.run()
+    fleet.table["exclude"] = ["Old"]
+    assert fleet.run_step("summarize")["totals"]["stacks"] == 1
+    with pytest.raises(DriftwardenError):
+        fleet.run_step("discover")
+
+
 def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     for number in range(3):
         fleet.deploy(ACCOUNTS[0], f"Shop{number}")

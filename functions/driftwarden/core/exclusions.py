@@ -18,8 +18,13 @@ class Exclusion(ExtensibleModel):
     reason: str
 
     @property
+    def patterns(self) -> tuple[str, str, str]:
+        """Identifies the exclusion, whatever its reason."""
+        return self.stack, self.account, self.region
+
+    @property
     def scope(self) -> str:
-        """The patterns in words, such as `Shop-* in eu-west-1`. They identify the exclusion."""
+        """The patterns in words, such as `Shop-* in eu-west-1`."""
         region = "" if self.region == "*" else f" in {self.region}"
         return self.stack + region + ("" if self.account == "*" else f" of account {self.account}")
 

@@ -57,7 +57,9 @@ def load_status(reports: ReportBucket, deployment: Deployment | None, now: datet
         status.unreadable += _find_stopped_fleets(fleets, summaries, now)
     cached = [row for summary in summaries.values() for row in summary.stacks]
     listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)} if deployment else set()
-    status.exclusions += {e.scope: e for summary in summaries.values() for e in summary.exclusions}.values()
+    status.exclusions += {
+        e.patterns: e for summary in summaries.values() for e in summary.exclusions
+    }.values()
     # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
     stacks = listed.union(
         (row.stack_id for row in cached),

@@ -38,6 +38,7 @@ _MAX_ATTEMPTS: Final = 5
 _MESSAGES_PER_HOUR: Final = 10
 _MAX_TEXT_LENGTH: Final = 1_200
 
+ExclusionRater = Callable[[Exclusion], tuple[SeverityLevel, str]]
 R = TypeVar("R", bound=RuleRecord | None)
 
 
@@ -59,7 +60,7 @@ class RuleChangeAnnouncer:
     control: ControlStore
     corrupt_prefix: str
     history: FindingHistory | None = None
-    rate_exclusion: Callable[[Exclusion], tuple[SeverityLevel, str]] | None = None
+    rate_exclusion: ExclusionRater | None = None
     redactor: Redactor
     topic_arn: str
     chat_topic_arn: str | None
@@ -154,12 +155,7 @@ class RuleChangeAnnouncer:
         exclusions = record.exclusions
         if self.rate_exclusion:
             exclusions = self._redact_exclusions(file)
-            old, new = ({item.scope: item for item in items} for items in (record.exclusions, exclusions))
-            for added in (item for scope, item in new.items() if scope not in old):
-                level, extent = self.rate_exclusion(added)
-                text = f"{added.scope} ({added.reason}). {extent}"
-                notices.append(_build_notice("New exclusion, which stops all scans and alerts", text, level))
-            notices += (_build_notice("Removed exclusion", s, SeverityLevel.LOW) for s in old if s not in new)
+            notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion)
         update = {"invalid_etag": file.invalid_etag, "reminder_seconds": seconds, "exclusions": exclusions}
         return record.model_copy(update=update), notices
 
@@ -219,6 +215,18 @@ class RuleChangeAnnouncer:
 
     def _redact_exclusions(self, file: RuleFile) -> list[Exclusion]:
         return [item.model_copy(update={"reason": self._redact(item.reason)}) for item in file.exclusions]
+
+
+def _iter_exclusion_notices(
+    before: Sequence[Exclusion], after: Sequence[Exclusion], rate: ExclusionRater
+) -> Iterator[Notice]:
+    old, new = ({item.patterns: item for item in items} for items in (before, after))
+    for added in (item for key, item in new.items() if key not in old):
+        level, extent = rate(added)
+        text = f"{added.scope} ({added.reason}) is no longer scanned. {extent}"
+        yield _build_notice("New exclusion", text, level)
+    for removed in (item for key, item in old.items() if key not in new):
+        yield _build_notice("Removed exclusion", removed.scope, SeverityLevel.LOW)
 
 
 def _get_reminder_seconds(file: RuleFile) -> dict[SeverityLevel, int]:

@@ -10,7 +10,12 @@ import pytest
 
 from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet, summarize
-from tests.handlers.alerts.watched_stack import IGNORE_FILE, IGNORE_GROUP, WatchedStack
+from tests.handlers.alerts.watched_stack import (
+    IGNORE_FILE,
+    IGNORE_GROUP,
+    WatchedCloudFormationStack,
+    WatchedStack,
+)
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 
 __all__ = ["fleet", "new_fleet"]
@@ -52,6 +57,11 @@ class TestExclusions:
         fleet.account.objects[FILE] = exclude(pattern)
         assert fleet.send_event("Shop5", "Queue") == [], "a scanner cannot rate an exclusion"
         assert summarize(fleet.run() + fleet.run()) == [("notice", level, 1)]
+
+    def test_name_that_reads_like_other_patterns_does_not_announce_them(self, fleet: Shops) -> None:
+        for body in (exclude("Shop0 in us-east-1"), exclude("Shop0", region="us-east-1")):
+            fleet.account.objects[FILE] = body
+            assert summarize(fleet.run()) == [("notice", "high", 1)]
 
     def test_second_fleet_does_not_repeat_it(self, fleet: Shops) -> None:
         fleet.account.objects[FILE] = exclude("Shop0")
@@ -297,6 +307,26 @@ class TestIgnoreCommand:
         fleet.account.objects[FILE] = inline = b'# a\nignore = [{ type = "*", path = "*", reason = "all" }]\n'
         assert "yourself" in run("ignore", finding, "--withdraw", "--yes").err
         assert fleet.account.objects[FILE] == inline
+
+    @pytest.mark.parametrize("is_cdkd", [False, True])
+    def test_stack_in_another_account(self, monkeypatch: pytest.MonkeyPatch, is_cdkd: bool) -> None:
+        stack = (WatchedStack if is_cdkd else WatchedCloudFormationStack)(monkeypatch)
+        stack.live["Queue"] = 5
+        stack.scan()
+        finding = list_findings()["Shop"]["id"]
+        monkeypatch.setattr("driftwarden.aws.clients.Clients.account_id", "222233334444")
+        result = run("ignore", finding, "--reason", "tuned", "--yes")
+        assert ("--role-arn" in result.err, stack.ignore_file in stack.objects) == (is_cdkd, not is_cdkd)
+
+    def test_value_that_reports_mask_stays_masked(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        with monkeypatch.context() as patch:
+            patch.setenv("AWS_SECRET_ACCESS_KEY", secret := "planted-secret-" * 3)
+            fleet.subscribe("Shop0", destination=secret)
+            fleet.run()
+        result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "archive", "--yes")
+        assert "in 1 stack(s)" in result.out and secret not in f"{result.output} {fleet.account.objects}"
 
     def test_rule_of_a_cdkd_stack_goes_to_its_state_bucket(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1
