@@ -67,5 +67,5 @@ def _rate_exclusion(
     is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
     return (
         SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH,
-        f"The exclusion covers {len(rows):,} scanned stack(s). Open findings: {format_levels(levels) or 'none'}.",
+        f"Scanned stacks that it covers: {len(rows):,}. Open findings: {format_levels(levels) or 'none'}.",
     )

@@ -29,9 +29,9 @@ def allow_own_environment_reads(key_arn: str) -> iam.PolicyStatement:
     return allow_key_use(key_arn, "lambda", write=False, sid="DecryptOwnEnvironments")
 
 
-def allow_rule_version_reads(file_arns: list[str], sid: str = "ReadRuleVersions") -> iam.PolicyStatement:
-    """Allow reading the last valid version of rule files. Earlier versions of state can hold old secrets."""
-    return iam.PolicyStatement(sid=sid, actions=["s3:GetObjectVersion"], resources=file_arns)
+def allow_rule_version_reads(file_arns: list[str]) -> iam.PolicyStatement:
+    """Allow reading earlier versions of cdkd's rule files, but not of state, which can hold old secrets."""
+    return iam.PolicyStatement(sid="ReadRuleVersions", actions=["s3:GetObjectVersion"], resources=file_arns)
 
 
 def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> None:
@@ -41,7 +41,8 @@ def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> Non
         layout = ControlKeys(stack.account)
         builders = (layout.build_acceptances_key, layout.build_lock_key, layout.build_unconfirmed_key)
         keys += [build_key(stack.ref) for build_key in builders]
-    arns = [f"{bucket_arn}/{key}" for key in keys]
+    # The bucket has no other objects, and the executor's role is near IAM's size quota.
+    arns = [f"{bucket_arn}/{key}" for key in (["*"] if ANY_STACK in stacks else keys)]
     # Without ListBucket, S3 reports a missing object as denied.
     role.add_to_policy(
         iam.PolicyStatement(
@@ -51,9 +52,10 @@ def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> Non
         )
     )
     role.add_to_policy(
-        iam.PolicyStatement(sid="ReadControlObjects", actions=["s3:GetObject"], resources=arns)
+        iam.PolicyStatement(
+            sid="ReadControlObjects", actions=["s3:GetObject", "s3:GetObjectVersion"], resources=arns
+        )
     )
-    role.add_to_policy(allow_rule_version_reads(arns[:1], "ReadControlRuleVersions"))
     suppress_wildcard_arns(
         role, "Nested and discovered stacks are known only at run time.", *(arn for arn in arns if "*" in arn)
     )

@@ -80,6 +80,7 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
             "s3:GetObject",
             "s3:GetObjectVersion",
             "s3:ListBucket",
+            "s3:ListBucketVersions",
             "s3:PutObject",
             "s3:DeleteObject",
         ],

@@ -223,7 +223,7 @@ def _iter_exclusion_notices(
     old, new = ({item.patterns: item for item in items} for items in (before, after))
     for added in (item for key, item in new.items() if key not in old):
         level, extent = rate(added)
-        text = f"{added.scope} ({added.reason}) is no longer scanned. {extent}"
+        text = f"{added.scope} ({added.reason}). Its scans and alerts stop. {extent}"
         yield _build_notice("New exclusion", text, level)
     for removed in (item for key, item in old.items() if key not in new):
         yield _build_notice("Removed exclusion", removed.scope, SeverityLevel.LOW)

@@ -211,12 +211,11 @@ class MemoryAccount(MemoryAws):
             case "GetResource":
                 model = {k: v for k, v in self.resources[request["Identifier"]].items() if k != "Schedules"}
                 return {"ResourceDescription": {"Properties": json.dumps(model)}}
-            case "ListQueueTags":
-                return {"Tags": self.resources.get(request["QueueUrl"], {}).get("tags", {})}
-            case "GetQueueAttributes":
+            case "GetQueueAttributes" | "ListQueueTags":
                 if request["QueueUrl"] not in self.resources:
                     raise _error("QueueDoesNotExist")
-                return {"Attributes": {k: str(v) for k, v in self.resources[request["QueueUrl"]].items()}}
+                live = self.resources[request["QueueUrl"]]
+                return {"Attributes": {k: str(v) for k, v in live.items()}, "Tags": live.get("tags", {})}
             case "DescribeLogGroups":
                 groups = self._select("Logs::LogGroup").values()
                 return {"logGroups": [_to_camel_case(live) for live in groups]}

@@ -91,12 +91,12 @@ class RevertibleStack:
     def create_reverter(self) -> Reverter:
         """Create the reverter that applies a plan to the stack's resources."""
         clients = self._get_clients()
-        store = self._create_locking_store(clients)
         return Reverter(
-            store=store,
+            store=self._create_locking_store(clients),
             clients=clients,
             redactor=self.redactor,
-            settings=self._build_scan_settings(store),
+            # Only the reader role can read the last valid version of the rule file.
+            settings=self._build_scan_settings(self._create_store(clients)),
             timeouts=_TIMEOUTS,
             check_access=self._access_check,
             get_write_clients=partial(self._create_update_clients, clients.account_id),
