@@ -75,7 +75,8 @@ class TestExclusions:
         before = list_findings()["Shop0"]
         fleet.account.objects[FILE] = exclude("Shop0")
         fleet.run()
-        assert b"Shop0" not in fleet.account.objects["fleets/all/scans.json"], "it routes the change events"
+        members = json.loads(fleet.account.objects["fleets/all/inventory.json"])["members"]
+        assert [member["stack"] for member in members] == STACKS[1:], "only these get event scans"
         assert fleet.run(25, is_scheduled=True) == []
         status = load_status()
         assert (status["exclusions"], status["unwatched"]) == (
