@@ -24,6 +24,7 @@ import botocore.endpoint
 import pytest
 from hypothesis import HealthCheck, settings
 
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
 from tests.support.caches import install_botocore_caches, install_moto_caches
@@ -116,6 +117,12 @@ def cache_folder(cache_root: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     folder = cache_root / uuid.uuid4().hex
     monkeypatch.setenv(CACHE_ENV_VAR, str(folder))
     return folder
+
+
+@pytest.fixture
+def config_file_installation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give the advice of a function that `make deploy` created."""
+    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.CONFIG_FILE)
 
 
 @pytest.fixture(autouse=True)

@@ -14,6 +14,7 @@ from typing import Final
 from coordinate_fleet.event import FleetEvent
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.grouping import group_by
+from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import FleetMember, InventoryChanges, StackInventory, interleave
 from driftwarden.fleet.marks import RegionMarks, list_marked_services
@@ -133,7 +134,10 @@ def flag_missed_scans(
         if row.updated_at < started and (member.is_unlisted or build_stack_path(row.stack_id) in expected):
             problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
         elif row.updated_at < member.due_since and has_elapsed(member.due_since, now, limit):
-            problem = f"No run has had time for this stack since {member.due_since}. Raise max_concurrency."
+            advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
+            problem = (
+                f"{join_advice(f'No run has had time for this stack since {member.due_since}', advice)}."
+            )
         elif row.updated_at < member.due_since:
             waiting.add(row.stack_id)
         flagged.append(mark_not_scanned(row, problem) if problem else row)

@@ -151,7 +151,7 @@ def _explain_empty_plan(
     if stack.is_empty():
         explanation = (
             f"Stack {content.stack_id.description} records no resource, so nothing was compared. "
-            "Check the stack's entry in the configuration; deploy the stack if it is new."
+            "Check the stack's name and region; deploy the stack if it is new."
         )
         return {"outcome": "nothingRecorded", "why": explanation}
     return {"outcome": "nothingToRevert"}

@@ -17,4 +17,4 @@ def send_heartbeat(url: str) -> None:
         urlopen(url, timeout=_TIMEOUT_SECONDS).close()  # noqa: S310 - the configuration allows only HTTPS
     except (OSError, HTTPException, ValueError) as error:
         cause = f"{type(error).__name__} {getattr(error, 'code', '')}".rstrip()
-        logger.warning("The heartbeat failed (%s). Check heartbeat_url.", cause)
+        logger.warning("The heartbeat failed (%s). Check its URL.", cause)

@@ -20,6 +20,7 @@ from driftwarden.core.errors import GateError, UsageError
 from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.finding_ids import find_stack
 from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.installation import Installation, get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.organization import READER_ROLE_NAME
@@ -108,14 +109,20 @@ class RevertEnvironment(FunctionEnvironment):
             )
         candidates = [self._create_stack(stack.ref, table) for table in tables if table.allows(stack.source)]
         if not candidates:
+            installation = get_installation(Installation.CONFIG_FILE)
             fix = (
-                f'Add "{stack.source}" to revert_sources of its fleet'
+                installation.advise(
+                    f'add "{stack.source}" to revert_sources of its fleet',
+                    installation.advise_value("revert", "yes-with-cdkd"),
+                )
                 if any(table.revert for table in tables)
-                else "Set revert = true for it or its fleet"
+                else installation.advise(
+                    "set revert = true for it or its fleet",
+                    installation.advise_additions({"regions": [stack.region]}),
+                )
             )
             raise GateError(
-                f"Stack {stack.description} does not allow reverts here. {fix} in infra/watched-stacks.toml "
-                "and run `make deploy`, or correct the request."
+                f"Stack {stack.description} does not allow reverts here. Correct the request, or {fix}."
             )
         if any(table.fleet for table in tables) and (exclusion := find_exclusion(self._exclusions, stack)):
             raise GateError(
@@ -179,8 +186,8 @@ class RevertEnvironment(FunctionEnvironment):
         if stack := find_stack(ids, listed, list_nested) or find_stack(ids, self._list_scanned()):
             return stack
         raise UsageError(
-            f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id and the "
-            "deployment, or set revert = true for the stack or its fleet in infra/watched-stacks.toml."
+            f"The finding {ids[0]} belongs to no stack that allows reverts here. Check the id, the "
+            "deployment, and whether the deployment allows reverts of the stack."
         )
 
     @cached_property

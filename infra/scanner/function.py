@@ -17,6 +17,7 @@ from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
+from driftwarden.core.installation import INSTALLATION_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import has_own_name
 from infra.config.models import WatchedStack
@@ -54,7 +55,7 @@ from infra.shared.context import (
     METRICS_NAMESPACE,
     FunctionResources,
 )
-from infra.shared.function import suppress_redundant_dependency_lint
+from infra.shared.function import find_installation, suppress_redundant_dependency_lint
 from infra.shared.logical_ids import allocate_logical_id, override_logical_id
 
 
@@ -137,6 +138,7 @@ class ScannerFunction(Construct):
             **({"HEARTBEAT_URL": defaults.heartbeat_url} if defaults.heartbeat_url else {}),
             **build_owner_topic_environment(defaults),
             "DEPLOYMENT": defaults.deployment,
+            INSTALLATION_ENV_VAR: find_installation(self),
             "REPORTS_BUCKET": shared.reports.bucket_name,
             "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
             "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,

@@ -11,6 +11,7 @@ from aws_cdk import aws_logs as logs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from infra.iam.nag import suppress_findings
 from infra.iam.principals import create_service_principal
 from infra.shared.context import LOG_RETENTION_BY_DAYS, FunctionResources
@@ -60,6 +61,7 @@ class HandlerFunction(Construct):
             environment=environment
             | {
                 "DEPLOYMENT": shared.defaults.deployment,
+                INSTALLATION_ENV_VAR: find_installation(self),
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 EXTERNAL_ID_ENV_VAR: shared.defaults.external_id,
@@ -72,6 +74,11 @@ class HandlerFunction(Construct):
             "The bundled wheels and bytecode target this runtime; they are upgraded together.",
             "AwsSolutions-L1",
         )
+
+
+def find_installation(scope: Construct) -> str:
+    """Return the `Installation` in the context. Only Driftwarden's own stacks set it."""
+    return str(scope.node.try_get_context(INSTALLATION_ENV_VAR) or Installation.CDK_APP)
 
 
 def create_log_group(

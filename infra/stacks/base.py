@@ -11,6 +11,7 @@ from aws_cdk import aws_lambda as lambda_
 from constructs import Construct, IConstruct
 
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from infra.assets.bundling import DependencyBundler, SourceBundler, create_code_asset
 from infra.config.models import DeploymentDefaults
 from infra.iam.nag import suppress_findings
@@ -40,6 +41,7 @@ class DeploymentStack(cdk.Stack):
             "CloudFormation-Validate::F0007",
         )
         self.node.set_context("@aws-cdk/core:stackResourceLimit", 0)
+        self.node.set_context(INSTALLATION_ENV_VAR, Installation.CONFIG_FILE.value)
         apply_tags_and_boundary(self, defaults)
         cdk.CfnOutput(self, DEPLOYMENT_OUTPUT, value=defaults.deployment)
 

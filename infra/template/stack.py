@@ -12,6 +12,7 @@ from constructs import Construct
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT, TEMPLATE_PARAMETERS
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.core.model import SourceKind
 from driftwarden.version import __version__
 from infra.assets.bundling import LOCAL_TARGET, BuildTarget
@@ -42,6 +43,7 @@ class TemplateStack(cdk.Stack):
             description=f"Driftwarden: drift scanner for all stacks of this account, version {__version__}",
             synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
         )
+        self.node.set_context(INSTALLATION_ENV_VAR, Installation.TEMPLATE.value)
         email, regions, heartbeat_url = self._add_parameters()
         add_grant_parameters(self)
         # The emulator's CloudTrail does not record who started an execution.

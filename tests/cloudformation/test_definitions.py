@@ -560,6 +560,7 @@ def test_pinned_version_is_compared_after_an_overwrite(account: Account, machine
     assert_fully_compared(account.scan())
 
 
+@pytest.mark.usefixtures("config_file_installation")
 def test_denied_object_is_a_gap_that_a_setting_clears(
     account: Account, machine: Machine, gateway: FakeApiGateway
 ) -> None:

@@ -211,6 +211,10 @@ def test_accept_fails_before_it_asks(
     assert (result.status, "without changing its template?" in result.output) == (1, False)
 
 
+def test_empty_region_suggests_all_regions(account: Account, requests: Requests) -> None:
+    assert "--stack-region all" in account.run("drift", "--all").err
+
+
 def test_stack_in_another_region_is_scanned_but_not_written(
     account: Account, requests: Requests, run_scanner: Callable[..., Any]
 ) -> None:

@@ -66,7 +66,7 @@ class TestBothSources:
         ],
     )
     def test_flag_selects_one_source(self, account: Account, arguments: str, expected: str) -> None:
-        result = account.run("drift", "--all", "--json", *arguments.split())
+        result = account.run("drift", "--all", "--json", "--verbose", *arguments.split())
         assert (list_stacks(result), "not searched" in result.err) == ([expected], True)
 
     def test_bucket_in_the_environment_selects_cdkd(

@@ -161,6 +161,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
     monkeypatch.setattr("driftwarden.scan.code.hash_asset", fail)
 
 
+@pytest.mark.usefixtures("config_file_installation")
 def test_denied_asset_is_a_quiet_gap_while_the_snapshot_watches_the_code(
     harness: Any, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

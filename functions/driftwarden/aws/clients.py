@@ -14,9 +14,9 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Literal, overload
 from urllib.parse import urlsplit
 
-from driftwarden.aws.error_codes import THROTTLING_CODES
+from driftwarden.aws.error_codes import THROTTLING_CODES, describe_credential_error
 from driftwarden.aws.tls import share_tls_context
-from driftwarden.core.errors import ConfigurationError, DriftwardenError
+from driftwarden.core.errors import ConfigurationError, CredentialsError, DriftwardenError
 
 if TYPE_CHECKING:
     from boto3 import Session
@@ -182,7 +182,7 @@ class Clients:
 
     @cached_property
     def account_id(self) -> str:
-        """The caller's account id. Raises ConfigurationError if sts:GetCallerIdentity fails."""
+        """The caller's account id. Raises CredentialsError or ConfigurationError if the request fails."""
         return self._get_identity("Account")
 
     @cached_property
@@ -196,6 +196,8 @@ class Clients:
         try:
             return str(self._get_client("identity", "sts", self.region).get_caller_identity()[field])
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
+            if problem := describe_credential_error(error):
+                raise CredentialsError(f"{problem}.") from error
             raise ConfigurationError(
                 f"sts:GetCallerIdentity failed ({type(error).__name__}: {error}). "
                 "Check your credentials, profile and endpoint."

@@ -1,11 +1,12 @@
-"""Turn an access denial into the line of deployment configuration that fixes it."""
+"""Turn an access denial into the change to the deployment that fixes it."""
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterable
 from typing import Final
+
+from driftwarden.core.installation import Installation, get_installation, join_advice
 
 EXTRA_READ_ACTIONS_ENV_VAR: Final = "EXTRA_READ_ACTIONS"
 """Holds the configured `extra_read_actions`, separated by spaces, for the scanner's session policies."""
@@ -39,22 +40,9 @@ def find_denied_resource(message: str) -> str:
     return match[1] if match else ""
 
 
-def format_setting(name: str, values: Iterable[str]) -> str:
-    """Format a list setting as a line of TOML in backticks."""
-    return f"`{name} = {json.dumps(list(values))}`"
-
-
 def format_config_advice(name: str, values: Iterable[str]) -> str:
-    """Advise adding values to a list setting of the deployment.
-
-    Args:
-        name: Key in the stack's `[[stacks]]` or `[[fleets]]` table.
-        values: Entries to add.
-
-    Returns:
-        A lower-case clause without a period that quotes the line of TOML.
-    """
-    return f"in a deployment, add {format_setting(name, values)} in watched-stacks.toml and redeploy"
+    """Advise adding values to a list setting. Returns a lower-case clause, or "" outside a deployment."""
+    return get_installation().advise_additions({name: values})
 
 
 def format_key_advice(key_arn: str) -> str:
@@ -91,8 +79,11 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
     else:
-        advice = "a deployed scanner gets only read actions, so check this resource with the CLI"
-    return f"Grant {', '.join(names)}; {advice}"
+        is_deployed = get_installation() is not Installation.NONE
+        advice = (
+            "a scanner gets only read actions, so check this resource with the CLI" if is_deployed else ""
+        )
+    return join_advice(f"Grant {', '.join(names)}", advice)
 
 
 def advise_on_denied_write(action: str, message: str) -> str:
@@ -108,7 +99,8 @@ def advise_on_denied_write(action: str, message: str) -> str:
             "off only if the access must be public, or else change the template"
         )
     action = find_denied_action(message) or action
-    advice = format_config_advice("extra_write_actions", [action])
+    settings = {"extra_write_actions": [action]}
     if action == "iam:PassRole" and (role := find_denied_resource(message)):
-        advice += f", together with {format_setting('pass_roles', [role])}"
-    return describe_other_policy(message) or f"Grant {action}; {advice}"
+        settings["pass_roles"] = [role]
+    advice = get_installation().advise_additions(settings)
+    return describe_other_policy(message) or join_advice(f"Grant {action}", advice)

@@ -69,6 +69,31 @@ WRITE_CONFLICT_CODES: Final = frozenset({"PreconditionFailed", "ConditionalReque
 """An S3 conditional write failed because the object changed or is being written."""
 
 
+_CREDENTIAL_ADVICE: Final = {
+    **dict.fromkeys(("SSOError", "TokenRetrievalError"), "Run `aws sso login` for this profile"),
+    "LoginError": "Run `aws login` for this profile",
+    # botocore's LoginProvider signs with awscrt, an optional dependency.
+    "MissingDependencyException": "Install 'botocore[crt]' in the Python environment of Driftwarden",
+    **dict.fromkeys(
+        (
+            "CredentialRetrievalError", "ExpiredToken", "ExpiredTokenException", "InvalidConfigError",
+            "NoAuthTokenError", "NoCredentialsError", "PartialCredentialsError",
+            "RefreshWithMFAUnsupportedError", "UnknownCredentialError",
+        ),
+        "Configure or renew the credentials",
+    ),
+}  # fmt: skip
+"""By AWS error code, or by the name of botocore's exception class or one of its bases."""
+
+
+def describe_credential_error(error: BaseException) -> str:
+    """Return the problem and its remedy, without a final period, or "" for any other kind of error."""
+    names = (get_error_code(error), *(base.__name__ for base in type(error).__mro__))
+    advice = next(filter(None, map(_CREDENTIAL_ADVICE.get, names)), "")
+    cause = (get_error_message(error) or str(error)).rstrip(". ")
+    return advice and f"The AWS credentials cannot be used ({cause}). {advice}"
+
+
 def get_error_code(error: BaseException | None) -> str:
     """Return the AWS error code, or "" if there is none."""
     return _get_error_fields(error).get("Code", "")
@@ -82,6 +107,8 @@ def get_error_message(error: BaseException) -> str:
 def format_aws_error(error: BaseException) -> str:
     """Format an AWS error as `Code: message`, and any other as `ClassName: text`."""
     if not hasattr(error, "response"):
+        if problem := describe_credential_error(error):
+            return problem
         return f"{type(error).__name__}: {error}"
     return f"{get_error_code(error) or 'no code'}: {get_error_message(error) or 'no message'}"
 

@@ -17,8 +17,9 @@ from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError
 from botocore.loaders import create_loader
 from botocore.session import Session
 
+from driftwarden.aws.error_codes import describe_credential_error
 from driftwarden.aws.validation import create_validating_session
-from driftwarden.core.errors import ConfigurationError, RoleNotAssumed
+from driftwarden.core.errors import ConfigurationError, CredentialsError, RoleNotAssumed
 
 
 def create_session(*, region: str | None, profile: str | None) -> boto3.Session:
@@ -48,6 +49,7 @@ def assume_role(
         config: Configuration of the STS client.
 
     Raises:
+        CredentialsError: The caller has no valid credentials.
         RoleNotAssumed: The first AssumeRole request failed.
     """
     session = create_validating_session()
@@ -56,6 +58,8 @@ def assume_role(
     try:
         session.get_credentials()
     except (BotoCoreError, ClientError, ValueError) as error:
+        if problem := describe_credential_error(error):
+            raise CredentialsError(f"{problem}.") from error
         raise RoleNotAssumed(
             f"The role {role_arn} could not be assumed ({type(error).__name__}: {error}). "
             "Allow the caller sts:AssumeRole on it and name the caller in its trust policy."

@@ -208,11 +208,12 @@ class _DebugLineHandler(logging.Handler):
 
 class _RedactingFormatter(logging.Formatter):
     def __init__(self, redactor: Redactor) -> None:
-        super().__init__("%(message)s")
+        super().__init__()
         self._redactor = redactor
 
     def format(self, record: logging.LogRecord) -> str:
-        return self._redactor.sanitize_text(super().format(record))
+        # Without the traceback, which botocore logs when it cannot refresh credentials.
+        return self._redactor.sanitize_text(record.getMessage())
 
 
 def escape_unencodable_output(*streams: object) -> None:

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import click
 
+from driftwarden.aws.error_codes import describe_credential_error
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
@@ -69,7 +70,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
         status = error_status
     except Exception as error:
         # Never print a traceback: it could contain a secret.
-        out.print_error(f"Internal error ({summarize_error(error)}). Please report it.")
+        problem = describe_credential_error(error)
+        out.print_error(f"{problem or f'Internal error ({summarize_error(error)}). Please report it'}.")
         status = error_status
     sys.exit(status or 0)
 

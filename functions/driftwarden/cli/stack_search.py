@@ -153,7 +153,7 @@ class StackSearch:
                 return self.find_owner(ids)
             self._misses = [
                 f"The finding {ids[0]} belongs to none of the selected stacks of account {account}. Check "
-                "the id, the account, AWS_REGION and --deployment."
+                "the id, the account and --deployment."
             ]
             raise self._build_not_found_error()
         path, stores = targets[0], self._stores
@@ -172,7 +172,7 @@ class StackSearch:
         parts = []
         for kind, name in SOURCE_NAMES.items():
             if kind in self._skipped:
-                parts.append(f"{name}: not searched ({self._skipped[kind]})")
+                parts += [f"{name}: not searched ({why})"] if (why := self._explain_skip(kind)) else []
                 continue
             count = sum(ref.source is kind for ref in refs)
             problem = "; NOT fully readable" if any(kind is source for source, _ in self.failures) else ""
@@ -181,6 +181,10 @@ class StackSearch:
                 place = ", ".join([place, *self.other_regions])
             parts.append(f"{name}: {format_count(count, 'stack')} ({place}{problem})")
         self._session.out.print_note(f"Covered {', '.join(parts)}")
+
+    def _explain_skip(self, kind: SourceKind) -> str:
+        """Return why a source was not searched. Only `--verbose` names cdkd, which most users do not have."""
+        return self._skipped.get(kind, "") if kind is not SourceKind.CDKD or self._options["verbose"] else ""
 
     def _select_by_name(self, name: str, *, nested: bool) -> list[StackRef]:
         def select(store: StackSource, region: str | None) -> Sequence[StackRef]:
@@ -278,7 +282,11 @@ class StackSearch:
                 messages += [suggest_names(name, known, "CloudFormation has")] if known else []
         if not (self._regions or self.is_limited_to_cdkd) and "regions" in self._options:
             messages.append(f"To search every region, add --stack-region {ALL_REGIONS}.")
-        messages += (f"{SOURCE_NAMES[kind]} was not searched: {why}." for kind, why in self._skipped.items())
+        messages += (
+            f"{name} was not searched: {why}."
+            for kind, name in SOURCE_NAMES.items()
+            if (why := self._explain_skip(kind))
+        )
         return StateNotFound(" ".join(messages))
 
 

@@ -115,7 +115,7 @@ class ResourceDiffer:
             return ()
         return tuple(self.diff_field(prop, self.baseline, state, aws))
 
-    @trace_rule("The name is the recorded physical name, or the declared name with cdkd's stack prefix.")
+    @trace_rule("The name is the recorded physical name, or the declared name with the stack's prefix.")
     def _is_physical_name(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         if self.observed or not (isinstance(state, str) and isinstance(aws, str)):
             return False

@@ -17,7 +17,7 @@ DEFAULT_DEPLOYMENT: Final = "Driftwarden"
 RESTORE_BY_HAND: Final = "restore the value in the AWS console or CLI"
 DEPLOY_CHANGE: Final = "change a property of this resource in the template, then deploy"
 RESTORE_STATE: Final = "restore an earlier S3 version of state.json"
-CHECK_DECLARATION: Final = f"check the template or, for a cdkd stack, {RESTORE_STATE}"
+CHECK_DECLARATION: Final = "check how the stack declares and records the resource"
 REPLACE_LEAKED_KEY: Final = (
     "An access key has leaked. Keep AWS's quarantine policy attached, deactivate the key, review its use in "
     "CloudTrail, and follow the AWS Support case"

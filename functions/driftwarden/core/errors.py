@@ -18,6 +18,10 @@ class StackNotWatched(UsageError):
     """No scanner of the deployment is responsible for the stack."""
 
 
+class CredentialsError(DriftwardenError):
+    """The caller's AWS credentials are missing or expired, so no request can succeed."""
+
+
 class ConfigurationError(DriftwardenError):
     """A configuration value is missing or invalid."""
 

@@ -20,6 +20,7 @@ from driftwarden.core.deployment_outputs import (
     REPORTS_OUTPUT,
 )
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
+from driftwarden.core.installation import Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.region_search import CloudFormationStack, RegionSearch, describe_stack
@@ -101,7 +102,7 @@ class Deployment:
         Raises:
             ConfigurationError: A request failed.
         """
-        if self.main.is_template or not self.main.is_standalone:
+        if self.main.installation is not Installation.CONFIG_FILE:
             return ()
         found = self._describe_dependents(["fleets", "members"])
         numbers, modulus = [*range(1, INITIAL_SCANNER_STACKS + 1)], INITIAL_SCANNER_STACKS
@@ -136,7 +137,8 @@ class Deployment:
         """
         if key not in self.main.outputs:
             raise ConfigurationError(
-                f"Stack {self.main.name} is {self.main.status} and has no output {key}. Run `make deploy`."
+                f"Stack {self.main.name} is {self.main.status} and has no output {key}. "
+                f"Check its events, then {self.main.installation.deploy_advice}."
             )
         return self.main.outputs[key]
 
@@ -151,7 +153,8 @@ class Deployment:
             targets = [kind.model_validate_json(value) for key, value in outputs if kind.__name__ in key]
         except ValidationError as error:
             raise ConfigurationError(
-                f"The outputs of {self.main.name} do not match this version of the CLI. Run `make deploy`."
+                f"The outputs of {self.main.name} do not match this version of the CLI. "
+                "Use the same version of Driftwarden for both."
             ) from error
         return sorted(targets, key=lambda target: target.name)
 

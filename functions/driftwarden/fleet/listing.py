@@ -14,6 +14,7 @@ from typing import Final
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateBucketNotFound, StateError
+from driftwarden.core.installation import Installation, get_installation
 from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
 from driftwarden.fleet.sources import StateSource
 from driftwarden.reports.storage.keys import encode_segment
@@ -106,8 +107,12 @@ def _list_region(clients: Clients, region: str) -> StackListing:
     try:
         listing = _list_store(store)
     except StateError as error:
-        return StackListing((), {region: f"{error} To skip the region, set `regions`."})
+        return StackListing((), {region: f"{error} To skip the region, {_advise_on_regions()}."})
     return replace(listing, problems={region: " ".join(store.warnings)} if store.warnings else {})
+
+
+def _advise_on_regions() -> str:
+    return get_installation(Installation.CONFIG_FILE).advise_value("regions", "a list without wildcards")
 
 
 def _select_regions(source: StateSource, clients: Clients) -> list[str]:
@@ -121,7 +126,6 @@ def _select_regions(source: StateSource, clients: Clients) -> list[str]:
         ]
     except AWS_ERRORS as error:
         raise StateError(
-            f"ec2:DescribeRegions failed ({format_aws_error(error)}). "
-            "Allow it, or set `regions` without wildcards."
+            f"ec2:DescribeRegions failed ({format_aws_error(error)}). Allow it, or {_advise_on_regions()}."
         ) from error
     return sorted(name for name in enabled if any(fnmatchcase(name, pattern) for pattern in patterns))

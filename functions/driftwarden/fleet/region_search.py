@@ -17,6 +17,7 @@ from driftwarden.core.deployment_outputs import (
     is_standalone_stack,
 )
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
+from driftwarden.core.installation import Installation
 from driftwarden.fleet.region_cache import NO_REGION, RegionCache
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import is_missing_stack
@@ -43,8 +44,15 @@ class CloudFormationStack:
         return self.is_standalone and TEMPLATE_PARAMETERS["revert"] in self.parameters
 
     @property
+    def installation(self) -> Installation:
+        """How a main stack was deployed."""
+        if self.is_template:
+            return Installation.TEMPLATE
+        return Installation.CONFIG_FILE if self.is_standalone else Installation.CDK_APP
+
+    @property
     def is_standalone(self) -> bool:
-        """Whether `make deploy` created it, as opposed to a user's CDK app that embeds the constructs."""
+        """Whether Driftwarden defines it, as opposed to a user's CDK app that embeds the constructs."""
         return is_standalone_stack(self.description, self.outputs)
 
 

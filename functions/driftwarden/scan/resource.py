@@ -19,6 +19,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import DriftPolicy, Finding, Gap, GapCause, Kind, ResourceResult, Source
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.installation import join_advice
 from driftwarden.core.model import (
     UNKNOWN,
     DeletedResource,
@@ -367,8 +368,10 @@ def _find_withheld(live: Properties, context: ReadContext) -> list[Gap]:
     return [
         Gap(
             path=path,
-            reason=f"AWS withheld {format_path(path)}: grant kms:Decrypt on the key that encrypts it; "
-            + format_key_advice(live.get("KmsKeyArn", "")),
+            reason=join_advice(
+                f"AWS withheld {format_path(path)}: grant kms:Decrypt on the key that encrypts it",
+                format_key_advice(live.get("KmsKeyArn", "")),
+            ),
             fixable=True,
         )
         for path, leaf in iter_leaves(live)

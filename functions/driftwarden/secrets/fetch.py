@@ -19,6 +19,7 @@ from driftwarden.aws.denials import (
     format_key_advice,
 )
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.core.installation import join_advice
 from driftwarden.secrets.references import PARAMETER_STORE, SECRETS_MANAGER
 
 GET_SECRET: Final = "secretsmanager:GetSecretValue"  # noqa: S105 - an IAM action
@@ -217,7 +218,9 @@ def _describe_error(source: SecretSource, code: str, message: str) -> str:
     if code in ACCESS_DENIED_CODES:
         return f"was denied {detail}: " + (
             describe_other_policy(message)
-            or f"grant {action} on the {kind}, and {DECRYPT} on its KMS key; {_advise(source, message)}"
+            or join_advice(
+                f"grant {action} on the {kind}, and {DECRYPT} on its KMS key", _advise(source, message)
+            )
         )
     if code in _NOT_FOUND_CODES:
         return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"

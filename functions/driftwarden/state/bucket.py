@@ -19,7 +19,6 @@ from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.core.errors import StateBucketNotFound, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.state.errors import (
-    BUCKET_OPTION_HINT,
     MISSING_BUCKET_CODES,
     StateBucketCall,
     translate_s3_error,
@@ -193,7 +192,10 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
         if bucket is not None:
             return bucket
     tried = format_untrusted(explicit) if explicit else f"{current}, then {legacy}"
-    raise StateBucketNotFound(f"There is no state bucket (tried: {tried}). {BUCKET_OPTION_HINT}")
+    raise StateBucketNotFound(
+        f"There is no state bucket (tried: {tried}). Name it with --state-bucket or CDKD_STATE_BUCKET, or "
+        "with state_bucket in a deployment."
+    )
 
 
 def find_control_bucket(clients: Clients, name: str) -> StateBucket:

@@ -8,13 +8,9 @@ from typing import Final
 from botocore.exceptions import (
     BotoCoreError,
     ClientError,
-    CredentialRetrievalError,
     HTTPClientError,
     IncompleteReadError,
-    NoCredentialsError,
     ParamValidationError,
-    PartialCredentialsError,
-    TokenRetrievalError,
 )
 from botocore.exceptions import ConnectionError as NoConnectionError
 
@@ -22,16 +18,13 @@ from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
     THROTTLING_CODES,
     WRITE_CONFLICT_CODES,
+    describe_credential_error,
     get_error_code,
     get_error_message,
 )
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
-
-BUCKET_OPTION_HINT: Final = (
-    "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET, or with state_bucket in a deployment."
-)
 
 MISSING_BUCKET_CODES: Final = frozenset({"NoSuchBucket", "404"})
 _CREDENTIAL_CODES = frozenset(
@@ -48,12 +41,6 @@ _REDIRECT_CODES = frozenset(
     }
 )
 _OVERLOAD_CODES = THROTTLING_CODES | {"503", "ServiceUnavailable"}
-_CREDENTIAL_ERRORS = (
-    NoCredentialsError,
-    PartialCredentialsError,
-    CredentialRetrievalError,
-    TokenRetrievalError,
-)
 _NETWORK_ERRORS = (HTTPClientError, NoConnectionError, IncompleteReadError)
 _ACTIONS = {
     "HeadBucket": "s3:ListBucket",
@@ -111,9 +98,7 @@ def _translate_known_code(error: ClientError, call: StateBucketCall) -> StateErr
     if code in WRITE_CONFLICT_CODES:
         return StateConflict(f"{call} failed because the object changed after it was read.")
     if code in MISSING_BUCKET_CODES:
-        return StateBucketError(
-            f"The state bucket {format_untrusted(call.bucket)} does not exist. {BUCKET_OPTION_HINT}"
-        )
+        return StateBucketError(f"The bucket {format_untrusted(call.bucket)} does not exist. Check its name.")
     if code in _CREDENTIAL_CODES:
         return StateBucketError(
             f"{call} was refused, because S3 does not accept the credentials ({code}). "
@@ -150,8 +135,7 @@ def _translate_access_denied(error: ClientError, call: StateBucketCall) -> State
     else:
         advice = (
             f"Either the bucket is not owned by account {call.owner} and cannot be used, "
-            f"or a permission is missing. {action}, or specify another bucket (--state-bucket, "
-            "CDKD_STATE_BUCKET)."
+            f"or a permission is missing. {action}, or check the bucket's name."
         )
     return StateBucketError(f"{call} was denied: {_get_message(error)}. {advice}")
 
@@ -163,11 +147,11 @@ def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> St
             f"{call.side_effect_note}"
         )
     reason = format_untrusted(error, 500)
-    if isinstance(error, _CREDENTIAL_ERRORS):
-        return StateBucketError(f"{call} was not sent: {reason}. Configure credentials, then run again.")
+    if problem := describe_credential_error(error):
+        return StateBucketError(f"{call} was not sent. {problem}.")
     if isinstance(error, ParamValidationError):
         return StateBucketError(
-            f"{call} was not sent, because the bucket or the key is not a valid name. {BUCKET_OPTION_HINT}"
+            f"{call} was not sent, because the bucket or the key is not a valid name. Check the names."
         )
     if isinstance(error, _NETWORK_ERRORS):
         return StateError(

@@ -187,7 +187,7 @@ def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
     gate: Any, member: Member, configure: Configure
 ) -> None:
     configure({"all": make_fleet(MEMBER, revert_sources=[])})
-    with pytest.raises(GateError, match='Add "cdkd" to revert_sources'):
+    with pytest.raises(GateError, match='add "cdkd" to revert_sources'):
         gate.plan(account=MEMBER, source="cdkd")
     configure({"all": make_fleet(MEMBER, revert_sources=[], source="cdkd")})
     assert gate.plan(account=MEMBER, source="cdkd")["resources"] == 1

@@ -22,9 +22,11 @@ KEY = "arn:aws:kms:us-east-1:111122223333:key/1"
 SECRET = "arn:aws:secretsmanager:us-east-1:111122223333:secret:db"
 PARAMETER = "arn:aws:ssm:us-east-1:111122223333:parameter/db"
 
+pytestmark = pytest.mark.usefixtures("config_file_installation")
+
 
 def parse_settings(advice: str) -> dict[str, Any]:
-    return tomllib.loads("\n".join(advice.split("`")[1::2]))
+    return tomllib.loads("\n".join(advice.replace("`make deploy`", "").split("`")[1::2]))
 
 
 def parse_read_settings(advice: str) -> dict[str, Any]:

@@ -119,6 +119,16 @@ def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> N
     assert (statuses.count("WARN"), set(statuses)) == (1, {"OK", "WARN"})
 
 
+def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
+    deploy()
+    store_scan(ref=StackRef("Shop~Child", REGION))
+    out = run("doctor").out
+    assert [line for line in out.splitlines() if "scan" in line] == [
+        "OK    last scans of listed stacks: Recent and complete for 2 stacks."
+    ]
+    assert f"Driftwarden in {REGION} has 1 listed stack." in out
+
+
 def test_fails_for_a_disabled_or_deleted_schedule(run: CliRunner) -> None:
     deploy()
     set_schedule("update_schedule", "DISABLED")
@@ -163,7 +173,7 @@ def test_fails_for_a_missing_or_muted_alarm(run: CliRunner, monkeypatch: pytest.
 def test_fails_without_a_subscriber(run: CliRunner, topic: str) -> None:
     deploy()
     boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription(topic))
-    assert f"Set {topic.lower()[:-1]}_subscriptions" in get_fixes(run)[f"subscriptions to {topic.lower()}"]
+    assert f"set {topic.lower()[:-1]}_subscriptions" in get_fixes(run)[f"subscriptions to {topic.lower()}"]
 
 
 @pytest.mark.parametrize(
@@ -207,7 +217,7 @@ def test_reports_bad_credentials_and_a_missing_deployment(run: CliRunner) -> Non
 def test_reports_missing_state_and_continues_after_a_missing_bucket(run: CliRunner) -> None:
     deploy()
     boto3.client("s3").delete_object(Bucket=BUCKET, Key=f"cdkd/Shop/{REGION}/state.json")
-    assert "[[stacks]]" in get_fixes(run)["state bucket"]
+    assert "watched-stacks.toml" in get_fixes(run)["state bucket"]
     boto3.client("s3").delete_bucket(Bucket=BUCKET)
     store_scan(error=StateNotFound("There is no state. Check the name."))
     fixes = get_fixes(run)
@@ -323,5 +333,5 @@ def test_fleet_stack_is_expected_daily_and_unreadable_history_is_named(run: CliR
     ReportBucket(Clients(), "reports").put("fleets/all/inventory.json", inventory.to_json_bytes())
     store_scan(ref=member.stack_id.ref, hours_ago=20)
     checks = {check["check"]: check for check in run("doctor", "--json").reports["checks"]}
-    assert checks[f"last scan of Cart ({REGION})"]["status"] == "ok"
+    assert checks["last scans of fleet all"]["status"] == "ok"
     assert ("lookup failed" in json.dumps(checks.get("event history of fleet all"))) is bool(problem)

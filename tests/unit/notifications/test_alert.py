@@ -165,7 +165,7 @@ def test_longest_alert_about_one_finding_in_another_account(
     report = report.model_copy(update={"during_deployment": "the stack is locked"})
     alert = build_alert(report, AlertContext(changes=changes, location=LOCATION))
     assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: versioning is disabled (Bucket)"
-    assert "in account 999999999999 with AWS_REGION=eu-west-1" in alert.text
+    assert "Run these in account 999999999999" in alert.text
     assert len(alert.text.splitlines()) <= 14, "one more line is for the author"
 
 

@@ -15,10 +15,11 @@ from driftwarden.cli.commands.doctor_check import Check, build_failure, catch_er
 from driftwarden.cli.commands.doctor_monitoring import check_monitoring
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.core.errors import ConfigurationError, StateBucketNotFound
+from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
+from driftwarden.core.errors import ConfigurationError, CredentialsError, StateBucketNotFound
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.formatting.names import format_count, format_stack_name
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.deployment import (
@@ -40,12 +41,8 @@ _DENIAL: Final = re.compile(
     rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"
 )
 _STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
-_MISSING_STACK_FIX: Final = (
-    "Correct or remove the [[stacks]] table (check its `source`), then run `make deploy`."
-)
-_EVENT_HISTORY_FIX: Final = (
-    "Allow cloudtrail:LookupEvents there, or run the fleet more often (see docs/fleet.md)."
-)
+_EVENT_HISTORY_FIX: Final = "Allow cloudtrail:LookupEvents there. See docs/fleet.md."
+_TEMPLATE_SCOPE_FIX: Final = f"check the stack parameter {TEMPLATE_PARAMETERS['regions']} and the exclusions"
 _UNWATCHED: Final = "stacks not watched"
 _MAX_LISTED_DENIALS: Final = 3
 _MAX_SCHEMA_AGE_DAYS: Final = 90
@@ -73,7 +70,7 @@ def run_checks(clients: Clients, name: str) -> Iterator[Check]:
     """Check the deployment `name`. A check that cannot run fails without stopping independent ones."""
     try:
         yield Check("ok", "credentials", f"Account {clients.account_id}, region {clients.region}.")
-    except ConfigurationError as error:
+    except (ConfigurationError, CredentialsError) as error:
         yield build_failure("credentials", str(error))
         return
     yield from catch_errors("deployment", _check_deployment(clients, name))
@@ -83,27 +80,29 @@ def run_checks(clients: Clients, name: str) -> Iterator[Check]:
 def _check_schema_age() -> Check:
     taken = get_schema_date()
     days = (datetime.now(UTC).date() - taken).days
-    message = f"This installation has AWS's resource schemas of {taken}, {days} day(s) old."
+    message = f"This CLI has AWS's resource schemas of {taken}, {days} day(s) old."
     if days <= _MAX_SCHEMA_AGE_DAYS:
         return Check("ok", "schemas", message)
-    fix = "Upgrade Driftwarden or run `make refresh-schemas`, then run `make deploy`."
+    fix = "Upgrade the CLI and the deployment."
     return Check("warn", "schemas", f"{message} Newer properties may not be compared.", fix)
 
 
 def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
     deployment = find_deployment(clients, name)
-    clients = deployment.clients
+    clients, installation = deployment.clients, deployment.main.installation
     scanners, fleets = deployment.list_targets(StackScanTarget), deployment.list_targets(FleetScanTarget)
     if unstable := [stack for stack in deployment.stacks if stack.status not in _STABLE_STATUSES]:
         statuses = " ".join(f"{stack.name} is {stack.status}." for stack in unstable)
-        yield Check("fail", "deployment", statuses, "Check the stack's events, then run `make deploy`.")
+        yield Check("fail", "deployment", statuses, f"Check its events, then {installation.deploy_advice}.")
     elif not scanners and not fleets:
-        yield Check("fail", "deployment", f"{name} has no scanners.", "Run `make deploy`.")
+        fix = installation.advise("add a stack or a fleet") or installation.deploy_advice
+        yield Check("fail", "deployment", f"{name} has no scanners.", f"To add one, {fix}.")
     else:
-        yield Check(
-            "ok", "deployment", f"{name} watches {len(scanners)} stack(s) and {len(fleets)} fleet(s)."
-        )
-    yield from _check_sources(clients, scanners)
+        counts = {"listed stack": len(scanners), "fleet": len(fleets)}
+        watched = " and ".join(format_count(count, noun) for noun, count in counts.items() if count)
+        yield Check("ok", "deployment", f"{name} in {clients.region} has {watched}.")
+    fix = f"To correct that, {installation.advise('check the name and `source` of the listed stack')}."
+    yield from _check_sources(clients, scanners, fix)
     yield from catch_errors("last scan", _check_scanners(deployment, scanners))
     for fleet in fleets:
         yield from catch_errors(f"fleet {fleet.name}", _check_fleet(deployment, fleet))
@@ -114,28 +113,28 @@ def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
         yield from catch_errors("CloudTrail event history", _check_event_history(clients))
 
 
-def _check_sources(clients: Clients, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
+def _check_sources(clients: Clients, scanners: Sequence[StackScanTarget], fix: str) -> Iterator[Check]:
     # Other accounts admit only the scanner, so its last scan is the check for those.
     local = [scanner for scanner in scanners if scanner.account == clients.account_id]
     cdkd = [scanner for scanner in local if scanner.source == SourceKind.CDKD]
     for location in sorted({(scanner.state_bucket, scanner.state_prefix) for scanner in cdkd}):
         stacks = [scanner for scanner in cdkd if (scanner.state_bucket, scanner.state_prefix) == location]
-        yield from catch_errors("state bucket", _check_state_bucket(clients, *location, stacks))
+        yield from catch_errors("state bucket", _check_state_bucket(clients, *location, stacks, fix))
     if refs := {scanner.stack_id.ref for scanner in local if scanner.source == SourceKind.CLOUDFORMATION}:
-        yield from catch_errors("CloudFormation stacks", _check_cloudformation(clients, refs))
+        yield from catch_errors("CloudFormation stacks", _check_cloudformation(clients, refs, fix))
 
 
-def _check_cloudformation(clients: Clients, refs: set[StackRef]) -> Iterator[Check]:
+def _check_cloudformation(clients: Clients, refs: set[StackRef], fix: str) -> Iterator[Check]:
     source = open_source(SourceKind.CLOUDFORMATION, clients, regions=sorted({ref.region for ref in refs}))
     if missing := ", ".join(f"{ref.name} ({ref.region})" for ref in sorted(refs - set(source.list_stacks()))):
         message = " ".join([f"Not found: {missing}.", *source.warnings])
-        yield Check("fail", "CloudFormation stacks", message, _MISSING_STACK_FIX)
+        yield Check("fail", "CloudFormation stacks", message, fix)
     else:
         yield Check("ok", "CloudFormation stacks", "Each watched stack is deployed.")
 
 
 def _check_state_bucket(
-    clients: Clients, bucket: str, prefix: str, scanners: Sequence[StackScanTarget]
+    clients: Clients, bucket: str, prefix: str, scanners: Sequence[StackScanTarget], fix: str
 ) -> Iterator[Check]:
     recorded = set(
         open_source(SourceKind.CDKD, clients, state_bucket=bucket, state_prefix=prefix).list_stacks()
@@ -146,9 +145,7 @@ def _check_state_bucket(
         if not recorded & {StackRef(scanner.name, scanner.region), StackRef(scanner.name, "")}
     )
     if missing:
-        yield Check(
-            "fail", "state bucket", f"s3://{bucket}/{prefix} has no state for {missing}.", _MISSING_STACK_FIX
-        )
+        yield Check("fail", "state bucket", f"s3://{bucket}/{prefix} has no state for {missing}.", fix)
     else:
         yield Check("ok", "state bucket", f"s3://{bucket}/{prefix} has the state of each watched stack.")
 
@@ -179,8 +176,8 @@ def _check_unwatched(
         if watched.isdisjoint(replace(ref, name=name) for name in ref.lineage)
     ]
     if names:
-        fix = "To detect their drift, add them to [[stacks]] or a fleet, then run `make deploy`."
-        yield Check("warn", _UNWATCHED, f"{', '.join(names)}.", fix)
+        fix = deployment.main.installation.advise("list them or add them to a fleet", _TEMPLATE_SCOPE_FIX)
+        yield Check("warn", _UNWATCHED, f"{', '.join(names)}.", f"To detect their drift, {fix}.")
     else:
         yield Check("ok", _UNWATCHED, f"None in {', '.join(regions)}.")
 
@@ -197,15 +194,17 @@ def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Che
     elif inventory.members:
         yield Check("ok", name, f"It has {len(inventory.members)} stack(s).")
     else:
-        yield Check(
-            "warn", name, "It has no stacks.", "Check `source`, `include`, `regions` and `state_prefix`."
-        )
+        settings = "check `source`, `include`, `regions` and `state_prefix`"
+        fix = deployment.main.installation.advise(settings, _TEMPLATE_SCOPE_FIX)
+        yield Check("warn", name, "It has no stacks.", f"To add some, {fix}.")
     for marks in (marks for marks in inventory.marks if marks.problem):
         message = f"{marks.problem}, so each run scans what {marks.region} logs for account {marks.account}."
         yield Check("warn", f"event history of {name}", message, _EVENT_HISTORY_FIX)
     minutes = max(fleet.interval_minutes, FULL_SCAN_INTERVAL // timedelta(minutes=1))
     daily = fleet.model_copy(update={"interval_minutes": minutes})
-    yield from _check_scans(deployment, {m.stack_id: daily for m in inventory.members})
+    yield from _check_scans(
+        f"last scans of {name}", deployment, {m.stack_id: daily for m in inventory.members}
+    )
 
 
 def _check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
@@ -221,30 +220,39 @@ def _check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget])
         if (scanner := listed.get(replace(stack, name=ancestor)))
         and not _is_overdue(modified, scanner.interval_minutes)
     }
-    yield from _check_scans(deployment, nested | listed)
+    yield from _check_scans("last scans of listed stacks", deployment, nested | listed)
 
 
 def _is_overdue(scanned: datetime, interval_minutes: int) -> bool:
     return datetime.now(UTC) - scanned > 2 * timedelta(minutes=interval_minutes)
 
 
-def _check_scans(deployment: Deployment, targets: Mapping[StackId, ScanTarget]) -> Iterator[Check]:
+def _check_scans(name: str, deployment: Deployment, targets: Mapping[StackId, ScanTarget]) -> Iterator[Check]:
+    """Yield a check for each problem, and one called `name` for all stacks without any."""
+    healthy = 0
     for stack, report in zip(targets, load_latest_reports(deployment.reports, targets), strict=True):
         account = "" if stack.account == deployment.clients.account_id else f", {stack.account}"
         source = "" if stack.source == SourceKind.CDKD else ", CloudFormation"
         label = f"{stack.name} ({stack.region}{account}{source})"
         command = deployment.format_command("scan", targets[stack].name)
-        yield _check_last_scan(f"last scan of {label}", report, targets[stack].interval_minutes, command)
+        checks = [_check_last_scan(f"last scan of {label}", report, targets[stack].interval_minutes, command)]
         if report and not report.error:
-            yield _check_permissions(f"permissions for {label}", report, command)
+            checks.append(_check_permissions(f"permissions for {label}", report, command))
+        healthy += not any(checks)
+        yield from filter(None, checks)
+    if healthy:
+        yield Check("ok", name, f"Recent and complete for {format_count(healthy, 'stack')}.")
 
 
-def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int, command: str) -> Check:
+def _check_last_scan(
+    name: str, report: ScanReport | None, interval_minutes: int, command: str
+) -> Check | None:
     if report is None:
         return Check("fail", name, "No readable report was found.", f"Run `{command}`.")
     if report.error and report.destroyed:
-        fix = "Deploy it again, or remove it from the configuration and run `make deploy`."
-        return Check("warn", name, "The stack was destroyed.", fix)
+        return Check(
+            "warn", name, "The stack was destroyed.", "If it is a listed stack, deploy or unlist it."
+        )
     if report.error:
         return build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
     if _is_overdue(parse_timestamp(report.finished_at), interval_minutes):
@@ -254,14 +262,14 @@ def _check_last_scan(name: str, report: ScanReport | None, interval_minutes: int
     message = f"{report.finished_at}, {summary.checked} of {summary.resources} resources fully checked."
     if report.exit_status == INCOMPLETE:
         return Check("warn", name, message, f"Run `{command}` to see the reasons.")
-    return Check("ok", name, message)
+    return None
 
 
-def _check_permissions(name: str, report: ScanReport, command: str) -> Check:
+def _check_permissions(name: str, report: ScanReport, command: str) -> Check | None:
     """Check the last scan for denied reads, which reflect SCPs, boundaries and resource policies too."""
     denied = [entry for entry in report.uncompared if _DENIAL.search(entry.reason)]
     if not denied:
-        return Check("ok", name, "No read was denied in the last scan.")
+        return None
     advice = " ".join(f"{entry.logical_id}: {entry.reason}" for entry in denied[:_MAX_LISTED_DENIALS])
     more = f" `{command}` lists the others." if len(denied) > _MAX_LISTED_DENIALS else ""
     return Check("fail", name, f"Reads of {len(denied)} resource(s) were denied.", advice + more)

@@ -12,6 +12,7 @@ from driftwarden.core.answer import combine_any
 from driftwarden.core.deployment_outputs import ALARMS_OUTPUT, ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.exit_codes import DRIFTED
 from driftwarden.core.formatting.names import join_names
+from driftwarden.core.installation import Installation
 from driftwarden.core.model import UNKNOWN, StackId
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.filter_policy import matches_filter_policy
@@ -89,7 +90,11 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
     ]
     if missing:
         # An ordinary deployment does not create a deleted resource again.
-        fix = "Restore them with `make deploy ARGS=--revert-drift`."
+        fix = (
+            "Restore them with `make deploy ARGS=--revert-drift`."
+            if deployment.main.installation is Installation.CONFIG_FILE
+            else f"Restore them with a change set of {deployment.main.name} in the REVERT_DRIFT mode."
+        )
         yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
     if muted:
         fix = f"Enable their actions, and make them notify {topic}."
@@ -115,7 +120,8 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
         elif not entries:
             is_needed = (has_alerts and not has_chat) or topic == alarms
             setting = {alerts: "alert_subscriptions", alarms: "alarm_subscriptions"}.get(topic)
-            fix = f"Set {setting}, then run `make deploy`." if setting else f"Subscribe to {topic}."
+            advice = setting and deployment.main.installation.advise(f"set {setting}")
+            fix = f"Subscribe to {topic}{f', or {advice}' if advice else ''}."
             yield Check("fail" if is_needed else "warn", name, "No subscriber.", fix)
         elif has_alerts:
             yield _check_filters(deployment, name, entries, critical_alerts, "critical alert")

@@ -128,7 +128,7 @@ def _print_permission_notes(session: CommandSession, states: list[StackState]) -
         )
     else:
         session.out.warn(
-            "if there is a control bucket or a cdkd state bucket, add s3:ListBucket and s3:GetObject on it, "
+            "if there is a control bucket or a state bucket, add s3:ListBucket and s3:GetObject on it, "
             "and kms:Decrypt on its key"
         )
 

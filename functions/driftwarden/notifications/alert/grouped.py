@@ -215,14 +215,14 @@ def _format_details(update: Update, context: FleetContext) -> str:
 
 def _list_steps(first: Update, context: FleetContext) -> list[str]:
     """List the commands. None reverts: `explain` knows what applies to each stack."""
-    command, (account, region) = partial(format_cli_command, context.deployment), context.location
+    command, (account, _) = partial(format_cli_command, context.deployment), context.location
     finding = first.finding if first.cause.kind == "drift" else None
     tool = finding and find_managing_tool(first.history.stack_id.ref)
     return [
         *([f"For a stack managed by {tool.name}: {tool.advice}."] if tool else []),
         f"All open findings: {command('status')}",
         *([f"Details of one: {command('explain', first.history.get_id(finding))}"] if finding else []),
-        f"Run these in account {account} with AWS_REGION={region}.",
+        f"Run these in account {account}.",
     ]
 
 

@@ -16,6 +16,7 @@ from driftwarden.core.construct_paths import shorten_path
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.installation import get_installation
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.display import format_levels, sort_findings
 from driftwarden.reports.document import Notice, ScanReport
@@ -188,10 +189,9 @@ class AlertSummary:
         """List the commands, each with a short label, and then the credentials that they need."""
         steps = list(self._iter_steps(StackCommands.from_scan_report(self.document)))
         document, scanner = self.document, self.document.scanner
-        is_remote = scanner and (scanner.account, scanner.region) != (document.account, document.region)
-        if scanner and is_remote and any(step.command for step in steps):
-            text = f"Run these in account {scanner.account} with AWS_REGION={scanner.region}"
-            if scanner.account != document.account and (self.drift or self.uncompared):
+        if scanner and scanner.account != document.account and any(step.command for step in steps):
+            text = f"Run these in account {scanner.account}"
+            if self.drift or self.uncompared:
                 advice = SOURCE_ADVICE[document.source].other_account.format(account=document.account)
                 text += f". For `drift` and `explain`, {advice}"
             steps.append(NextStep(text))
@@ -212,8 +212,8 @@ class AlertSummary:
 
     def _iter_failure_steps(self) -> Iterator[NextStep]:
         document, scanner = self.document, self.document.scanner
-        if document.is_state_missing:
-            yield NextStep("If the stack is gone for good, remove it from the configuration")
+        if document.is_state_missing and (advice := get_installation().advise("remove any entry for it")):
+            yield NextStep(f"If the stack is gone for good, {advice}")
         if not document.destroyed:
             yield NextStep(f"The scanner's log has the details under {document.scan_id}")
         if scanner and scanner.target and not document.destroyed:

@@ -108,8 +108,8 @@ class ApprovalClient:
         missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
-                f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). Set "
-                "revert = true and run `make deploy`, or deploy the template with AllowReverts=yes."
+                f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). To add "
+                f"it, {found.main.installation.advise_value('revert', 'true', 'yes')}."
             )
         return cls(
             clients=found.clients,

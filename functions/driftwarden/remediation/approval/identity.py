@@ -14,6 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import IdentityUnknown, NotAllowed
+from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.remediation.approval.documents import Decision
 from driftwarden.remediation.approval.execution_verifier import ExecutionInfo, ExecutionVerifier
 
@@ -111,10 +112,11 @@ class ApproverPolicy:
         """
         for identity in (requester, *approvers):
             if not identity.person:
+                advice = get_installation().advise("or add the role to personal_identities")
                 raise NotAllowed(
                     f"{identity.arn} does not identify an individual, and a revert requires two people. "
-                    "Nothing was changed. Request and approve as IAM Identity Center or IAM users, "
-                    "or add the role to personal_identities."
+                    "Nothing was changed. "
+                    f"{join_advice('Request and approve as IAM Identity Center or IAM users', advice)}."
                 )
         for number, approver in enumerate(approvers):
             if not approver.is_distinct_from(requester):

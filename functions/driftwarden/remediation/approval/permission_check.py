@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
-from driftwarden.aws.denials import format_setting
 from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.installation import Installation, get_installation
 from driftwarden.remediation.approval.admin_roles import find_admin_role
 from driftwarden.remediation.approval.pass_role import list_service_principals
 from driftwarden.remediation.permissions import list_default_types
@@ -68,8 +68,9 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
 
     def describe(access: Access) -> str:
         settings = _diff_settings(grants, access, redact, update.record.resource_type)
-        lines = [format_setting(name, sorted(values)) for name, values in settings if values]
-        return f"add {' and '.join(lines)} in watched-stacks.toml and redeploy Driftwarden" if lines else ""
+        missing = {name: sorted(values) for name, values in settings if values}
+        # Only a deployment has a revert role.
+        return get_installation(Installation.CONFIG_FILE).advise_additions(missing) if missing else ""
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):

@@ -20,6 +20,7 @@ from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
     THROTTLING_CODES,
     UNKNOWN_OPERATION_CODES,
+    describe_credential_error,
     get_error_code,
     get_error_message,
 )
@@ -334,6 +335,8 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
         )
     elif isinstance(error, MalformedResponseError):
         detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"
+    elif problem := describe_credential_error(error):
+        detail = f"was not sent. {problem}"
     else:
         detail = (
             f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "

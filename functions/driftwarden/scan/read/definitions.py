@@ -13,6 +13,7 @@ from urllib3.exceptions import HTTPError
 from driftwarden.aws.denials import find_denied_action, format_config_advice, format_key_advice
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.installation import join_advice
 from driftwarden.scan.read.context import ReadAccess
 
 MAX_DEFINITION_MIB: Final = 2
@@ -77,9 +78,9 @@ def _explain_error(error: ClientError, bucket: str) -> ValueUnavailable:
     if is_missing_object(error):
         return ValueUnavailable("the S3 object no longer exists")
     if action == "kms:Decrypt":
-        advice = f"allow it to decrypt the object; {format_key_advice('')}"
+        advice = join_advice("allow it to decrypt the object", format_key_advice(""))
     elif code in ACCESS_DENIED_CODES:
-        advice = f"allow it on the bucket; {format_config_advice('asset_buckets', [bucket])}"
+        advice = join_advice("allow it on the bucket", format_config_advice("asset_buckets", [bucket]))
     else:
         advice = "run the scan again"
     return ValueUnavailable(f"s3:GetObject failed with {code}; {advice}", fixable=True)
