@@ -31,6 +31,11 @@ def find_resources(template: dict[str, Any], *types: str) -> list[dict[str, Any]
 
 @pytest.mark.slow
 class TestTemplate:
+    def test_functions_give_advice_for_the_template(self, template: dict[str, Any]) -> None:
+        functions = find_resources(template, "AWS::Lambda::Function")
+        variables = (function["Properties"]["Environment"]["Variables"] for function in functions)
+        assert {item["DRIFTWARDEN_INSTALLATION"] for item in variables} == {"template"}
+
     def test_cfn_lint_finds_nothing(self, template: dict[str, Any]) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.
 

@@ -45,6 +45,7 @@ def test_a_scanner_runs_with_production_settings(example: SynthesizedApp, stack:
     assert function["TracingConfig"] == {"Mode": "Active"}
     assert function["LoggingConfig"]["LogFormat"] == "JSON"
     assert "ReservedConcurrentExecutions" not in function
+    assert function["Environment"]["Variables"]["DRIFTWARDEN_INSTALLATION"] == "config-file"
     log = example.find_resources("AWS::Logs::LogGroup")[function["LoggingConfig"]["LogGroup"]["Ref"]]
     assert log["RetentionInDays"] == 90
     assert "KmsKeyId" in log
