@@ -62,6 +62,7 @@ def deploy() -> None:
         region=REGION,
         state_bucket=BUCKET,
         state_prefix="cdkd",
+        owner="",
     )
     create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
     put_state("Shop", {})

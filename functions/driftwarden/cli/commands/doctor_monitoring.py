@@ -67,7 +67,8 @@ def _check_concurrency(deployment: Deployment, functions: Sequence[str]) -> Iter
     ]
     if stopped:
         message = f"A reserved concurrency of 0 stops {join_names(stopped, _MAX_LISTED_NAMES)}."
-        fix = "Run `aws lambda delete-function-concurrency --function-name NAME`."
+        region = deployment.clients.region
+        fix = f"Run `aws lambda delete-function-concurrency --function-name NAME --region {region}`."
         yield Check("fail", "concurrency", message, fix)
     else:
         yield Check("ok", "concurrency", f"{len(functions)} function(s) can run.")
