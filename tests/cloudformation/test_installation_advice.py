@@ -55,7 +55,10 @@ def test_user_of_the_template_gets_no_foreign_advice(
     topic = account.client("sns").create_topic(Name="silent")["TopicArn"]
     fleet = FleetScanTarget(name="all", arn="machine", interval_minutes=60).model_dump_json()
     outputs = OUTPUTS | {"AlertsTopicArn": topic, "AlarmsTopicArn": topic, "FleetScanTarget1": fleet}
-    resources = {"Topic": ("AWS::SNS::Topic", topic, {}), "Alarm": ("AWS::CloudWatch::Alarm", "gone", {})}
+    resources: Any = {
+        "Topic": ("AWS::SNS::Topic", topic, {}),
+        "Alarm": ("AWS::CloudWatch::Alarm", "gone", {}),
+    }
     account.cfn.deploy("Driftwarden", resources, outputs=outputs, parameters={"AllowReverts": "no"})
     account.cfn.deploy("Unwatched", {"Lookup": CUSTOM})
     account.deploy_queue()

@@ -102,8 +102,8 @@ def harness(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> It
     """Route clients through the proxy, with short timeouts and no retry backoff."""
     build_config = clients_module._build_config
 
-    def build_fast_config(*, max_attempts: int, **_: int) -> Config:
-        config = build_config(max_attempts=max_attempts)
+    def build_fast_config(purpose: str) -> Config:
+        config = build_config(purpose)
         return config.merge(Config(read_timeout=READ_TIMEOUT, connect_timeout=5))
 
     monkeypatch.setattr(clients_module, "_build_config", build_fast_config)
