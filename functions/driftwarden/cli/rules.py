@@ -13,7 +13,7 @@ from driftwarden.core.errors import UsageError
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
 
-_file_argument = click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+_file_argument = click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 
 
 @click.group()

@@ -54,6 +54,8 @@ from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind
 from driftwarden.core.settings import StringFormat
 from driftwarden.core.toml_file import find_line, parse_toml
 
+INVALID_FILE: Final = "The rule file is invalid."
+"""How `RuleFile.problem` starts."""
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
 _EVERY_SCAN: Final = "every-scan"
 _TIME_UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}

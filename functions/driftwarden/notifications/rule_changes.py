@@ -39,7 +39,7 @@ _MESSAGES_PER_HOUR: Final = 10
 _MAX_TEXT_LENGTH: Final = 1_200
 
 ExclusionRater = Callable[[Exclusion], tuple[SeverityLevel, str]]
-R = TypeVar("R", bound=RuleRecord | None)
+R = TypeVar("R", RuleRecord, RuleRecord | None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -197,7 +197,7 @@ class RuleChangeAnnouncer:
                 notices.append(preserve_invalid(self.bucket, key, error, self.corrupt_prefix))
             updated = update(record, notices)
             if (
-                not updated
+                updated is None
                 or updated == record
                 or put_if_unchanged(self.bucket, key, updated.to_json_bytes(), stored.etag)
             ):

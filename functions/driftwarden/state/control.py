@@ -13,7 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import Acceptance, SourceKind, StackRef, StackState
-from driftwarden.core.rule_file import RuleFile, parse_rule_file
+from driftwarden.core.rule_file import INVALID_FILE, RuleFile, parse_rule_file
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.state.acceptances import attach_acceptances, fetch_replaceable, save_acceptances
 from driftwarden.state.bucket import FetchedObject, StateBucket, find_control_bucket
@@ -21,7 +21,6 @@ from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
 from driftwarden.state.unconfirmed import load_unconfirmed, save_unconfirmed
 
-INVALID_FILE: Final = "The rule file is invalid."
 _MAX_RULE_VERSIONS: Final = 100
 
 

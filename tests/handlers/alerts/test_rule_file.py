@@ -5,9 +5,12 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.model import StackId
 from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet, summarize
 from tests.handlers.alerts.watched_stack import (
@@ -224,6 +227,15 @@ class TestRulesCommands:
 
         monkeypatch.setattr(new_fleet.account, "_check_fault", interleave)
         assert (run("rules", "store", file).status, new_fleet.account.objects[FILE]) == (1, RULE)
+
+    def test_store_warns_about_a_listed_stack(self, file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        target = Mock(stack_id=StackId(ACCOUNT, "us-east-1", "Shop0"))
+        target.name = "Shop0"
+        deployment = Mock(clients=get_default_clients(), get_output=lambda _: "control")
+        deployment.list_targets.return_value = [target]
+        monkeypatch.setattr("driftwarden.cli.deployment_lookup.DeploymentLookup.find", lambda *_: deployment)
+        result = invoke_cli_without_capsys("rules", "store", str(file))
+        assert result.status == 0 and "listed stacks cannot be excluded" in result.err
 
     def test_file_without_a_version_only_creates(self, new_fleet: Shops, file: Path) -> None:
         file.write_bytes(RULE)

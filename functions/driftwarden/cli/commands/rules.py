@@ -13,7 +13,7 @@ from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.source_selection import switch_source
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
-from driftwarden.core.errors import StateConflict
+from driftwarden.core.errors import ConfigurationError, StateConflict
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import SourceKind
 from driftwarden.core.rule_file import RuleFile, parse_rule_file
@@ -47,7 +47,7 @@ def show_rules(session: CommandSession, options: Mapping[str, Any]) -> int:
 
 def validate_rules(session: CommandSession, file: Path, options: Mapping[str, Any]) -> int:
     """Print what a local file contains. Raises ConfigurationError if it is invalid."""
-    parsed = _parse(session, file.read_bytes(), file, options)
+    parsed = _parse(session, _read(file), file, options)
     session.out.print_line(
         f"{file} is valid: {len(parsed.rules):,} rule(s), {len(parsed.exclusions):,} exclusion(s), "
         f"{len(parsed.reminders)} reminder interval(s)."
@@ -62,7 +62,7 @@ def store_rules(session: CommandSession, file: Path, options: Mapping[str, Any])
         ConfigurationError: The file is invalid.
         StateConflict: The stored file is not the version that the local one was made from.
     """
-    content = file.read_bytes()
+    content = _read(file)
     parsed, body = _parse(session, content, file, options), _VERSION_LINE.sub(b"", content)
     control = open_rule_file(session, _get_kind(options), options)
     stored, uri = control.fetch_rule_file(), control.ignore_rules_uri
@@ -93,9 +93,8 @@ def store_rules(session: CommandSession, file: Path, options: Mapping[str, Any])
 
 def print_change(session: CommandSession, old: bytes, new: bytes) -> None:
     """Print the difference between two versions of the file."""
-    lines = unified_diff(
-        *(body.decode(errors="replace").splitlines() for body in (old, new)), lineterm="", n=2
-    )
+    before, after = (body.decode(errors="replace").splitlines() for body in (old, new))
+    lines = unified_diff(before, after, lineterm="", n=2)
     session.out.print_lines(
         StyledLine(line, "added" if line[0] == "+" else "removed" if line[0] == "-" else "dim")
         for line in islice(lines, 2, None)
@@ -111,6 +110,15 @@ def save_rule_file(
     except StateConflict as error:
         raise StateConflict(f"Nothing was stored. {error} Run the command again.") from error
     session.out.print_line(f"Stored {control.ignore_rules_uri}. Each scan reads it.")
+
+
+def _read(file: Path) -> bytes:
+    try:
+        return file.read_bytes()
+    except OSError as error:
+        raise ConfigurationError(
+            f"{file}: {error.strerror}. `driftwarden rules show` prints the stored file."
+        ) from error
 
 
 def _parse(session: CommandSession, body: bytes, file: Path, options: Mapping[str, Any]) -> RuleFile:

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
+from driftwarden.core.rule_file import INVALID_FILE
 from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, format_subject
 from driftwarden.reports.document import Notice
-from driftwarden.state.control import INVALID_FILE
 
 
 def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -> Alert:
