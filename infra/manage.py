@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -18,7 +19,7 @@ import click
 from botocore.exceptions import WaiterError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError, DriftwardenError
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
 from driftwarden.fleet.deployment import (
     MEMBER_STACK,
     Deployment,
@@ -29,6 +30,7 @@ from driftwarden.fleet.deployment import (
 from infra.config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
 from infra.config.models import DeploymentConfig, load_config
 from infra.config.review import reject_placeholders
+from infra.migration import copy_retained_data, load_retained_data
 
 _INFRA_DIR: Final = Path(__file__).parent
 _PREVIEW_ARGUMENTS: Final = ("--no-execute", "--execute=false", "prepare-change-set")
@@ -51,6 +53,7 @@ def program() -> None:
 @click.option("-o", "--output", type=Path, default="cdk.out", help="Folder for the cloud assembly.")
 @click.option("-y", "--yes", is_flag=True, help="Approve the permission changes without asking.")
 @click.option("--require-approval", metavar="LEVEL", help="Leave the approval to the CDK, stack by stack.")
+@click.option("--copy-from", type=Path, help="Saved description of a deleted deployment whose data to copy.")
 @click.argument("cdk_arguments", nargs=-1, type=click.UNPROCESSED)
 def deploy(
     context: Sequence[str],
@@ -59,6 +62,7 @@ def deploy(
     output: Path,
     yes: bool,
     require_approval: str | None,
+    copy_from: Path | None,
     cdk_arguments: Sequence[str],
 ) -> None:
     """Run `cdk deploy`, then delete the stacks that the configuration no longer needs."""
@@ -70,6 +74,10 @@ def deploy(
     elif not os.environ.get("AWS_ENDPOINT_URL"):
         raise ConfigurationError("target=local works only on the emulator. Start it with `make emulator`.")
     clients = Clients(profile=profile, region=region)
+    name = config.defaults.deployment
+    with suppress(DeploymentNotFound):
+        describe_deployment(clients, name).refuse_template()
+    retained = load_retained_data(clients, copy_from) if copy_from else None
     profile_option = ["--profile", profile] if profile else []
     assembly = _INFRA_DIR / output
     common = [*(f"--context={key}={value}" for key, value in values.items()), *profile_option]
@@ -85,17 +93,23 @@ def deploy(
         options = [f"--app={assembly}", "--require-approval=never"]
     if any(fleet.revert_units for fleet in config.fleets):
         value = "yes" if needs_revert_role(clients, config) else "no"
-        options.append(f"--parameters={config.defaults.deployment}:HubReverts={value}")
+        options.append(f"--parameters={name}:HubReverts={value}")
     if (os.environ.get("CI") or not sys.stderr.isatty()) and "--progress" not in " ".join(cdk_arguments):
         # Without a progress bar, the CDK prints every stack event.
         options.append("--progress=errors-only")
     is_preview = any(argument.endswith(_PREVIEW_ARGUMENTS) for argument in cdk_arguments)
     if not is_preview:
         prepare_update(clients, config)
-    _run_cdk(["deploy", "--all", *options, *common, *cdk_arguments], clients.region)
+    options += [*common, *cdk_arguments]
+    if retained and not is_preview:
+        # The schedules are in the other stacks, and start a scan as soon as they exist.
+        _run_cdk(["deploy", name, *options], clients.region)
+        click.echo("Copying the data of the previous deployment ...")
+        click.echo(copy_retained_data(retained, describe_deployment(clients, name)))
+    _run_cdk(["deploy", "--all", *options], clients.region)
     if is_preview:
         return
-    deployment = describe_deployment(clients, config.defaults.deployment)
+    deployment = describe_deployment(clients, name)
     delete_unused_stacks(deployment, config)
     if config.organization_id:
         click.echo(

@@ -1,4 +1,4 @@
-"""The single template, from an account without a CDK bootstrap to the deletion of its stack."""
+"""The single template, from an account without a CDK bootstrap to its replacement by a configuration file."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 from infra.assets.bundling import LOCAL_TARGET
 from infra.template.build import TEMPLATE_FILE, write_template
 from infra.template.grants import CODE_BUCKET_PREFIX
+from tests.e2e import migration
 from tests.e2e.assembly import create_stack
 from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Deployment
@@ -21,9 +22,11 @@ pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 STACK: Final = "drift-check"
 BUCKET: Final = f"{CODE_BUCKET_PREFIX}{REGION}-0123456789abcdef01234567"
-BILLING: Final = (
-    "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
-)
+BILLING: Final = """
+Resources:
+  Queue: {Type: AWS::SQS::Queue, Properties: {QueueName: bills, DelaySeconds: 1, VisibilityTimeout: 5}}
+"""
+RULE: Final = b'[[ignore]]\ntype = "AWS::SQS::Queue"\npath = "Tags"\nreason = "cost tags"\n'
 
 
 def package(emulator: Emulator, folder: Path) -> Path:
@@ -68,7 +71,38 @@ def list_running_executions(emulator: Emulator) -> list[str]:
     ]
 
 
-def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_deleted() -> None:
+def receive_alerts(gate: GateDriver) -> list[str]:
+    sqs, url, bodies = gate.emulator.client("sqs"), gate.deployment.alerts_queue, list[str]()
+    while messages := sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get("Messages"):
+        for message in messages:
+            sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+            bodies.append(message["Body"])
+    return bodies
+
+
+def list_findings(gate: GateDriver, *options: str) -> Any:
+    result = gate.run_cli("status", "Billing", "--json", *options)
+    print(result.output)
+    (row,) = result.reports["stacks"]
+    return row["findings"]
+
+
+def create_findings(gate: GateDriver, queue: str) -> Any:
+    """Leave an accepted, an ignored and an open finding, all of them alerted. Return the open ones."""
+    sqs, option = gate.emulator.client("sqs"), ("--deployment", STACK)
+    sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "60"})
+    accepted = gate.run_cli("drift", "Billing", "--accept", "--yes", "--reason", "slow consumer", *option)
+    assert accepted.status == 0, accepted.output
+    control = gate.deployment.outputs["ControlBucket"]
+    gate.emulator.client("s3").put_object(Bucket=control, Key="ignore.toml", Body=RULE)
+    sqs.tag_queue(QueueUrl=queue, Tags={"cost": "billing"})
+    sqs.set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "600"})
+    gate.run_cli("scan", *option)
+    assert any("MessageRetentionPeriod" in alert for alert in receive_alerts(gate))
+    return list_findings(gate, *option)
+
+
+def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> None:
     with Emulator() as emulator:
         gate, sqs = deploy(emulator), emulator.client("sqs")
 
@@ -101,11 +135,17 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_deleted() -> No
             == "1"
         )
 
+        before = create_findings(gate, queue)
+        migration.run_block(emulator, migration.PREPARE, STACK)
         waiting = list_running_executions(emulator)
         assert waiting, "the reminder outlasts the decision"
-        cloudformation.delete_stack(StackName=STACK)
-        cloudformation.get_waiter("stack_delete_complete").wait(StackName=STACK, WaiterConfig={"Delay": 1})
+        migration.run_block(emulator, migration.DELETE, STACK)
         states = emulator.client("stepfunctions")
         assert {states.describe_execution(executionArn=arn)["status"] for arn in waiting} == {"ABORTED"}
         assert emulator.client("lambda").list_functions()["Functions"] == []
         assert gate.deployment.get_latest_report("cfn.Billing")["stack"] == "Billing"
+
+        assert "Copied" in migration.run_block(emulator, migration.DEPLOY, STACK)
+        assert list_findings(gate) == before
+        assert "DelaySeconds" in gate.run_cli("history", "Billing").out
+        assert [alert for alert in receive_alerts(gate) if "Billing" in alert or "ignore.toml" in alert] == []

@@ -19,7 +19,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.deployment_outputs import (
     REPORTS_OUTPUT,
 )
-from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, UsageError
 from driftwarden.core.installation import Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
@@ -168,6 +168,15 @@ class Deployment:
                     if row and "PhysicalResourceId" in row:
                         resources[row["ResourceType"]].append(row["PhysicalResourceId"])
         return resources
+
+    def refuse_template(self) -> None:
+        """Raise UsageError if it is the single template, whose resources have other logical ids."""
+        if self.main.is_template and self.main.has_buckets:
+            raise UsageError(
+                f"{self.main.name} in {self.clients.region} was deployed from the single template, which a "
+                "configuration file cannot update. Nothing was changed. To keep its acceptances, rules and "
+                "findings, follow docs/deployment.md#move-to-a-configuration-file."
+            )
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses this deployment."""

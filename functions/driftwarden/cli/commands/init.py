@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
 from typing import Any, Final
@@ -13,9 +13,10 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.cli.commands.session import CommandSession, load_states
 from driftwarden.cli.stack_search import ALL_REGIONS, StackSearch
-from driftwarden.core.errors import StateError, UsageError
+from driftwarden.core.errors import ConfigurationError, StateError, UsageError
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
+from driftwarden.fleet.deployment import find_deployment
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.secrets.permissions import SecretRead, get_required_reads
 from driftwarden.secrets.references import SECRETS_MANAGER
@@ -43,7 +44,7 @@ def write_config(
         subscribers: Values for `alert_subscriptions`.
 
     Raises:
-        UsageError: The file exists, a subscriber is invalid or no stack matches.
+        UsageError: The file exists, a subscriber is invalid, the template is deployed or no stack matches.
         StateError: The stacks cannot be listed.
     """
     if path.exists():
@@ -53,6 +54,8 @@ def write_config(
             SUBSCRIBER_FORMAT.validate(subscriber)
         except ValueError as error:
             raise UsageError(f"--subscribe: {error}.") from error
+    with suppress(ConfigurationError):  # `make deploy` checks again.
+        find_deployment(session.clients).refuse_template()
     search = StackSearch(session, options, names)
     refs = search.select(names, all_stacks=not names)
     if search.failures:

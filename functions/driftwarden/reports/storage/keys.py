@@ -23,6 +23,7 @@ RESOURCE_INDEXES: Final = "names/"
 RULE_RECORDS: Final = "rules/"
 RUNS: Final = "runs/"
 SCAN_LOG: Final = f"{EVENTS}scan/"
+SNAPSHOTS: Final = "snapshots/"
 _STACK_PATH_SEGMENTS: Final = 3
 
 
@@ -66,7 +67,7 @@ def build_log_key(prefix: str, day: str, stack: StackId, name: str) -> str:
 
 def build_snapshot_key(stack: StackId) -> str:
     """Return the key of a stack's snapshot."""
-    return f"snapshots/{build_stack_path(stack)}.json"
+    return f"{SNAPSHOTS}{build_stack_path(stack)}.json"
 
 
 def build_snapshot_backup_key(stack: StackId) -> str:
