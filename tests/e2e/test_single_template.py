@@ -81,14 +81,13 @@ def receive_alerts(gate: GateDriver) -> list[str]:
 
 
 def list_findings(gate: GateDriver, *options: str) -> Any:
-    result = gate.run_cli("status", "Billing", "--json", *options)
-    print(result.output)
-    (row,) = result.reports["stacks"]
-    return row["findings"]
+    """Return the ids and ages of the open and of the suppressed findings."""
+    (row,) = gate.run_cli("status", "Billing", "--json", *options).reports["stacks"]
+    return [[(item["id"], item["firstSeen"]) for item in row[key]] for key in ("findings", "suppressed")]
 
 
 def create_findings(gate: GateDriver, queue: str) -> Any:
-    """Leave an accepted, an ignored and an open finding, all of them alerted. Return the open ones."""
+    """Leave an accepted, an ignored and an open finding, and take their alerts."""
     sqs, option = gate.emulator.client("sqs"), ("--deployment", STACK)
     sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "60"})
     accepted = gate.run_cli("drift", "Billing", "--accept", "--yes", "--reason", "slow consumer", *option)
@@ -99,7 +98,9 @@ def create_findings(gate: GateDriver, queue: str) -> Any:
     sqs.set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "600"})
     gate.run_cli("scan", *option)
     assert any("MessageRetentionPeriod" in alert for alert in receive_alerts(gate))
-    return list_findings(gate, *option)
+    findings = list_findings(gate, *option)
+    assert tuple(map(len, findings)) == (1, 2)
+    return findings
 
 
 def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> None:
@@ -123,7 +124,7 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> N
         assert f"--deployment {STACK}" in gate.deployment.wait_for_alerts({"Billing"})["Billing"].raw
         assert "DelaySeconds" in run("status", "Billing").out
         doctor = run("doctor")
-        assert doctor.status == 0, doctor.output
+        assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
         pending = gate.open("Billing")
@@ -145,7 +146,8 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> N
         assert emulator.client("lambda").list_functions()["Functions"] == []
         assert gate.deployment.get_latest_report("cfn.Billing")["stack"] == "Billing"
 
-        assert "Copied" in migration.run_block(emulator, migration.DEPLOY, STACK)
+        output = migration.run_block(emulator, migration.DEPLOY, STACK)
+        assert ("Copied" in output, "snapshot's data key" in output) == (True, False)
         assert list_findings(gate) == before
         assert "DelaySeconds" in gate.run_cli("history", "Billing").out
         assert [alert for alert in receive_alerts(gate) if "Billing" in alert or "ignore.toml" in alert] == []

@@ -26,7 +26,9 @@ from infra.migration import copy_retained_data, load_retained_data
 from tests.support.cli import invoke_cli_without_capsys, use_fake_credentials
 
 REGION: Final = "us-east-1"
-SHOP, OWN = (StackId("123456789012", REGION, name, SourceKind.CLOUDFORMATION) for name in ("Shop", "Driftwarden"))
+SHOP, OWN = (
+    StackId("123456789012", REGION, name, SourceKind.CLOUDFORMATION) for name in ("Shop", "Driftwarden")
+)
 GUIDE: Final = "docs/deployment.md#move-to-a-configuration-file"
 
 
@@ -130,7 +132,12 @@ def test_snapshot_keeps_its_data_key_under_the_new_kms_key(replaced: Path) -> No
     data_key = kms.generate_data_key(KeyId=old_key, NumberOfBytes=32, EncryptionContext=context)
     encrypted = b64encode(data_key["CiphertextBlob"]).decode()
     snapshot = StackSnapshot(id="ab" * 16, stack="Shop", region=REGION, encrypted_key=encrypted, resources={})
-    put("old-reports", build_snapshot_key(SHOP), build_snapshot_backup_key(SHOP), body=snapshot.to_json_bytes())
+    put(
+        "old-reports",
+        build_snapshot_key(SHOP),
+        build_snapshot_backup_key(SHOP),
+        body=snapshot.to_json_bytes(),
+    )
     copy(replaced)
     (new_key,) = describe_deployment(Clients()).list_resources()["AWS::KMS::Key"]
     primary, backup = map(StackSnapshot.parse, read_bucket("new-reports").values())

@@ -118,6 +118,8 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
         if pending := [entry for entry in entries if not is_confirmed(entry)]:
             message = f"Not confirmed: {', '.join(map(_describe_endpoint, pending))}."
             yield Check("fail", name, message, "Open the confirmation link that SNS sent.")
+        elif not entries and topic == outputs.get(CHAT_OUTPUT) and deployment.main.is_template:
+            yield Check("ok", name, "No chat channel is connected.")
         elif not entries:
             is_needed = (has_alerts and not has_chat) or topic == alarms
             setting = {alerts: "alert_subscriptions", alarms: "alarm_subscriptions"}.get(topic)
