@@ -68,7 +68,7 @@ def stage(folder: Path) -> None:
     infra = ROOT / "infra"
     packages = [infra, *(marker.parent for marker in infra.glob("*/__init__.py"))]
     for source in (module for package in packages for module in package.glob("*.py")):
-        if source.name == "manage.py" or source.parent.name == "template":
+        if source.name in ("manage.py", "migration.py") or source.parent.name == "template":
             continue  # They need the CDK CLI and cdk.json of a checkout.
         target = cdk / source.relative_to(infra)
         target.parent.mkdir(parents=True, exist_ok=True)

@@ -116,7 +116,7 @@ def test_locks_reports_and_the_old_stack_are_left_behind(replaced: Path) -> None
     put("old-reports", *reports, build_history_key(OWN), build_snapshot_backup_key(OWN))
     put("old-reports", "reports/1", "running/1", "fleets/all/inventory.json")
     assert copy(replaced).startswith("Copied 6 objects")
-    assert (read_bucket("new-control").keys(), read_bucket("new-reports").keys()) == (control, reports)
+    assert (set(read_bucket("new-control")), set(read_bucket("new-reports"))) == (control, reports)
 
 
 def test_repeated_copy_overwrites_nothing(replaced: Path) -> None:
