@@ -14,6 +14,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import DriftwardenError, StateNotFound
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.notifications.sinks import sns
 from tests.handlers.conftest import HEARTBEAT_URL, ScannerHarness
 from tests.handlers.test_scan_stack import CLEAN, DRIFTED
@@ -97,13 +98,20 @@ def test_a_chat_channel_counts_as_a_subscriber(
     assert bool(second["problems"]) != has_channel
 
 
-def test_a_chat_topic_without_a_channel_is_no_problem(
-    harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("installation", [Installation.TEMPLATE, Installation.CONFIG_FILE])
+def test_a_chat_topic_needs_a_channel_only_if_chat_was_configured(
+    harness: ScannerHarness,
+    event: dict[str, Any],
+    stub_scan: Factory,
+    monkeypatch: pytest.MonkeyPatch,
+    installation: Installation,
 ) -> None:
     stub_scan(DRIFTED)
     monkeypatch.setenv("CHAT_TOPIC_ARN", boto3.client("sns").create_topic(Name="chat")["TopicArn"])
-    assert harness.invoke(event)["problems"] == []
-    assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1, 0)
+    monkeypatch.setenv(INSTALLATION_ENV_VAR, installation)
+    failures = int(installation is Installation.CONFIG_FILE)
+    assert len(harness.invoke(event)["problems"]) == failures
+    assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1 + failures, 0)
 
 
 def test_only_a_completed_scheduled_scan_sends_a_heartbeat(

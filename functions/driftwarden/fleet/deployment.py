@@ -20,7 +20,7 @@ from driftwarden.core.deployment_outputs import (
     REPORTS_OUTPUT,
 )
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, UsageError
-from driftwarden.core.installation import Installation
+from driftwarden.core.installation import TEMPLATE_REFUSAL, Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.region_search import CloudFormationStack, RegionSearch, describe_stack
@@ -172,11 +172,7 @@ class Deployment:
     def refuse_template(self) -> None:
         """Raise UsageError if it is the single template, whose resources have other logical ids."""
         if self.main.is_template and self.main.has_buckets:
-            raise UsageError(
-                f"{self.main.name} in {self.clients.region} was deployed from the single template, which a "
-                "configuration file cannot update. Nothing was changed. To keep its acceptances, rules and "
-                "findings, follow docs/deployment.md#move-to-a-configuration-file."
-            )
+            raise UsageError(TEMPLATE_REFUSAL.format(stack=self.main.name, region=self.clients.region))
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses this deployment."""

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import PublishError
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.handlers.alerts.memory_aws import ACCOUNT, _error
 from tests.handlers.alerts.memory_fleet import Alert, MemoryFleet
 from tests.handlers.alerts.tool_estate import ARCHIVE, MemoryAccount, build_log_group, build_queue
@@ -176,7 +177,10 @@ class TestGrouping:
         posted, alert = fleet.run()
         assert (posted["topic"], posted["content"]["title"], len(events)) == ("chat", alert["subject"], 6)
 
-    def test_chat_topic_without_a_channel_is_neither_an_error_nor_a_delivery(self, fleet: Shops) -> None:
+    def test_unused_chat_topic_of_the_template_is_neither_an_error_nor_a_delivery(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
         fleet.fields["connections"] |= {"chatTopicArn": f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"}
         fleet.account.empty_topics = {"chat", "alerts"}
         fleet.subscribe(*STACKS)
