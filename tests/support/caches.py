@@ -25,7 +25,7 @@ def install_botocore_caches() -> None:
     """Cache the data loader, service models, client methods, event names, endpoint rules and TLS contexts."""
     if not ENABLED:
         return
-    botocore.session.create_loader = cache(botocore.loaders.create_loader)
+    botocore.session.create_loader = _get_shared_loader
     botocore.client.ServiceModel = _cache_by_identity(botocore.client.ServiceModel)
     botocore.regions.EndpointProvider = _cache_by_identity(botocore.regions.EndpointProvider)
     creator = botocore.client.ClientCreator
@@ -53,6 +53,16 @@ def install_moto_caches() -> None:
     backend_class.urls = property(lru_cache(maxsize=32)(backend_class.urls.fget))
     subscription_class: Any = Subscription
     subscription_class.private_key = staticmethod(partial(subscription_class.private_key, None))
+
+
+_create_loader = cache(botocore.loaders.create_loader)
+
+
+def _get_shared_loader(data_path: str | None = None) -> Any:
+    loader = _create_loader(data_path)
+    # Each boto3 session appends its data directory, and loading a service model searches every entry.
+    loader.search_paths[:] = dict.fromkeys(loader.search_paths)
+    return loader
 
 
 def _cache_by_identity(create: Callable[..., Any]) -> Callable[..., Any]:
