@@ -113,6 +113,8 @@ class MemoryAws:
             return self._list_versions(request["Prefix"])
         if "VersionId" in request:
             return {"Body": io.BytesIO(self.versions[request["Key"]][int(request["VersionId"])] or b"")}
+        if operation == "HeadBucket":
+            return {}
         if "Key" not in request:
             return {
                 "Contents": [
