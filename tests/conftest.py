@@ -38,6 +38,9 @@ DEPTH = 3
 
 install_botocore_caches()
 
+# Set before collection, which creates millions of long-lived objects.
+gc.set_threshold(100_000, 50)
+
 # moto reads this on import. Its default AMIs are slow to create, and no test uses them.
 os.environ["MOTO_EC2_LOAD_DEFAULT_AMIS"] = "false"
 
@@ -65,7 +68,6 @@ def pytest_collection_finish() -> None:
     _add_empty_event_history()
     gc.collect()
     gc.freeze()
-    gc.set_threshold(100_000, 50)
 
 
 def _add_empty_event_history() -> None:
