@@ -116,9 +116,12 @@ def find_suites(module: Path) -> set[Path]:
 @cache
 def find_tests(prefix: str) -> tuple[Path, ...]:
     """Return the test files whose path below `tests` starts with `prefix`."""
-    return tuple(
-        path for path in TESTS.rglob("test_*.py") if path.relative_to(TESTS).as_posix().startswith(prefix)
-    )
+    return tuple(path for name, path in _list_tests().items() if name.startswith(prefix))
+
+
+@cache
+def _list_tests() -> dict[str, Path]:
+    return {path.relative_to(TESTS).as_posix(): path for path in TESTS.rglob("test_*.py")}
 
 
 def _get_import_path(module: Path) -> Path:
