@@ -44,12 +44,14 @@ def stream_json_array(values: Iterable[Any]) -> Iterator[bytes]:
 
 def to_json_value(value: Any, depth: int = 0) -> Any:
     """Convert a value to JSON types. Secrets become `***` and unknown objects become `<TypeName>`."""
+    if isinstance(value, str):
+        return _convert_string(value)
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, (Mapping, list, tuple, set, frozenset)):
         return _convert_container(value, depth + 1)
-    if isinstance(value, (str, int, float, Decimal)):
-        return _convert_scalar(value)
+    if isinstance(value, (int, float, Decimal)):
+        return _convert_number(value)
     if isinstance(value, (bytes, bytearray)):
         return b64encode(value).decode()
     return value.isoformat() if isinstance(value, date) else f"<{type(value).__name__}>"
@@ -64,9 +66,7 @@ def _convert_container(value: Any, depth: int) -> Any:
     return sorted(items, key=orjson.dumps) if isinstance(value, (set, frozenset)) else items
 
 
-def _convert_scalar(value: str | int | float | Decimal) -> str | int | float:
-    if isinstance(value, str):
-        return _convert_string(value)
+def _convert_number(value: int | float | Decimal) -> str | int | float:
     if isinstance(value, int):
         if value.bit_length() <= _MAX_INTEGER_BITS:
             return int(value)
