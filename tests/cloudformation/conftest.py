@@ -10,7 +10,6 @@ from types import SimpleNamespace
 from typing import Any
 from uuid import uuid4
 
-import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
@@ -27,6 +26,7 @@ from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.state.source import StackSource
 from scan_stack.handler import handler
 from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
+from tests.support.clients import get_client
 from tests.support.cloudformation import FakeCloudFormation, FakeStack
 
 REGION = "us-east-1"
@@ -61,7 +61,7 @@ class Account:
         self._key = ""
 
     def client(self, service: str) -> Any:
-        return boto3.client(service, region_name=REGION)
+        return get_client(service)
 
     def run(self, *arguments: str) -> CliResult:
         self._capsys.readouterr()

@@ -8,11 +8,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-import boto3
 import pytest
 from botocore.exceptions import ClientError
 
 from tests.support.cli import CliResult, invoke_cli
+from tests.support.clients import get_client
 
 REGION = "us-east-1"
 BUCKET = "cdkd-state-123456789012"
@@ -63,11 +63,11 @@ class Account:
 def put_state(resources: Row, key: str = STATE_KEY, bucket: str = BUCKET, **fields: Any) -> None:
     _, stack, region, _ = key.split("/")
     document = {"version": 11, "stackName": stack, "region": region, "resources": resources, **fields}
-    boto3.client("s3").put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
+    get_client("s3").put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
 
 
 def get_state() -> Any:
-    return json.load(boto3.client("s3").get_object(Bucket=BUCKET, Key=STATE_KEY)["Body"])
+    return json.load(get_client("s3").get_object(Bucket=BUCKET, Key=STATE_KEY)["Body"])
 
 
 def build_row(resource_type: str, physical_id: str, properties: Row, *, observed: bool = True) -> Row:
@@ -77,12 +77,12 @@ def build_row(resource_type: str, physical_id: str, properties: Row, *, observed
 
 def create_queue(name: str, recorded: Row, live: Row, *, observed: bool = True) -> Row:
     attributes: Any = {key: str(value) for key, value in live.items() if key != "Tags"}
-    queue = boto3.client("sqs").create_queue(QueueName=name, Attributes=attributes, tags=live.get("Tags", {}))
+    queue = get_client("sqs").create_queue(QueueName=name, Attributes=attributes, tags=live.get("Tags", {}))
     return build_row(QUEUE, queue["QueueUrl"], recorded, observed=observed)
 
 
 def get_attributes(row: Row) -> Any:
-    response = boto3.client("sqs").get_queue_attributes(QueueUrl=row["physicalId"], AttributeNames=["All"])
+    response = get_client("sqs").get_queue_attributes(QueueUrl=row["physicalId"], AttributeNames=["All"])
     return response["Attributes"]
 
 
@@ -116,7 +116,7 @@ def deploy(account: Account, *outcomes: str) -> Row:
 
 def create_stage(recorded: Row, live: Row, *, drifted: bool = False, **fields: Any) -> Row:
     """Create an API stage with the given variables. With `drifted`, its description differs too."""
-    client = boto3.client("apigateway")
+    client = get_client("apigateway")
     api = client.create_rest_api(name="shop")
     method: Any = {"restApiId": api["id"], "resourceId": api["rootResourceId"], "httpMethod": "GET"}
     client.put_method(**method, authorizationType="NONE")
@@ -134,5 +134,5 @@ def create_stage(recorded: Row, live: Row, *, drifted: bool = False, **fields: A
 
 def get_stage(row: Row) -> tuple[str, Row]:
     """Return the live description and variables."""
-    stage = boto3.client("apigateway").get_stage(restApiId=row["properties"]["RestApiId"], stageName="prod")
+    stage = get_client("apigateway").get_stage(restApiId=row["properties"]["RestApiId"], stageName="prod")
     return stage["description"], stage.get("variables", {})

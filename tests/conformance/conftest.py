@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-import boto3
 import pytest
 from botocore.client import BaseClient
 from moto import mock_aws
 
 from tests.conformance.account import BUCKET, REGION, Account
 from tests.support.cli import use_fake_credentials
+from tests.support.clients import get_client
 
 
 @pytest.fixture
@@ -29,5 +29,5 @@ def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
 
     monkeypatch.setattr(BaseClient, "_make_api_call", intercept)
     with mock_aws():
-        boto3.client("s3").create_bucket(Bucket=BUCKET)
+        get_client("s3").create_bucket(Bucket=BUCKET)
         yield account

@@ -11,7 +11,6 @@ from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
 
-import boto3
 import pytest
 from botocore.exceptions import ClientError
 from moto import mock_aws
@@ -23,6 +22,7 @@ from runtime import function as runtime
 from runtime.scan_event import ScanEvent
 from scan_stack.handler import handler
 from scan_stack.pipeline import CompletedScan
+from tests.support.clients import get_client
 from tests.support.report_builders import ScannedResource, make_report
 
 EVENTS = Path(__file__).parents[2] / "events"
@@ -34,7 +34,7 @@ class ScannerHarness:
     """Invokes the scanner and exposes its reports, alerts, logs and metrics."""
 
     def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
-        self.s3, sns, self.sqs = (boto3.client(name) for name in ("s3", "sns", "sqs"))
+        self.s3, sns, self.sqs = (get_client(name) for name in ("s3", "sns", "sqs"))
         self.s3.create_bucket(Bucket="reports")
         self.topic = sns.create_topic(Name="alerts")["TopicArn"]
         self.queue = self.sqs.create_queue(QueueName="inbox")["QueueUrl"]

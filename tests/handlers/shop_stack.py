@@ -7,13 +7,13 @@ import json
 import zipfile
 from typing import Any
 
-import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.state.lock import LockStatus
 from tests.support.cli import CliResult, invoke_cli_without_capsys
+from tests.support.clients import get_client
 
 SNAPSHOT_KEY = "snapshots/123456789012/us-east-1/Shop.json"
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
@@ -42,10 +42,8 @@ class ShopStack:
     def __init__(self, harness: Any) -> None:
         self._harness = harness
         harness.s3.create_bucket(Bucket="state")
-        self.functions: Any = boto3.client("lambda")
-        role = boto3.client("iam").create_role(RoleName="worker", AssumeRolePolicyDocument="{}")["Role"][
-            "Arn"
-        ]
+        self.functions: Any = get_client("lambda")
+        role = get_client("iam").create_role(RoleName="worker", AssumeRolePolicyDocument="{}")["Role"]["Arn"]
         self.functions.create_function(
             FunctionName="worker",
             Runtime="python3.12",
@@ -142,7 +140,7 @@ def deploy(stack: ShopStack, name: str = "Orders", **declared: Any) -> None:
 
 def edit(stack: ShopStack, **attributes: Any) -> None:
     values = {name: str(value) for name, value in attributes.items()}
-    boto3.client("sqs").set_queue_attributes(QueueUrl=stack.url, Attributes=values)
+    get_client("sqs").set_queue_attributes(QueueUrl=stack.url, Attributes=values)
 
 
 @pytest.fixture

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-import boto3
 import pytest
 from botocore.exceptions import ClientError
 from moto import mock_aws
@@ -15,6 +14,7 @@ from moto import mock_aws
 from driftwarden.cli.main import main
 from tests.interleavings.steps import SteppedProgram, enable_stepping
 from tests.support.cli import use_fake_credentials
+from tests.support.clients import get_client
 
 REGION = "us-east-1"
 BUCKET = "cdkd-state-123456789012"
@@ -26,7 +26,7 @@ class QueueStack:
     """The stack: `recorded` and `live` are the visibility timeouts of its queues, by logical id."""
 
     def __init__(self, *, recorded: int, live: int) -> None:
-        self._s3, self._sqs = (boto3.client(name, region_name=REGION) for name in ("s3", "sqs"))
+        self._s3, self._sqs = (get_client(name) for name in ("s3", "sqs"))
         self._s3.create_bucket(Bucket=BUCKET)
         attributes = {"VisibilityTimeout": str(live)}
         self._urls = {
@@ -56,7 +56,7 @@ class QueueStack:
         return SteppedProgram("deploy", lambda: self._deploy(seconds))
 
     def _deploy(self, seconds: int) -> str:
-        s3, sqs = (boto3.client(name, region_name=REGION) for name in ("s3", "sqs"))
+        s3, sqs = (get_client(name) for name in ("s3", "sqs"))
         lock = json.dumps({"owner": "ci", "timestamp": 1, "expiresAt": 9e12, "operation": "deploy"})
         try:
             s3.put_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/lock.json", Body=lock, IfNoneMatch="*")

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterator, Mapping
 from types import SimpleNamespace
 from typing import Any
 
-import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
@@ -25,6 +24,7 @@ import scan_stack.handler
 from driftwarden.cli.main import main
 from driftwarden.remediation.items import ItemBuilder
 from driftwarden.secrets import Redactor
+from tests.support.clients import get_client
 from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
@@ -66,10 +66,10 @@ class LeakHarness:
         self._seen_etags: dict[str, str] = {}
         self._log = log
         self._capsys = capsys
-        self.s3 = boto3.client("s3", region_name=REGION)
+        self.s3 = get_client("s3")
         for bucket in (STATE_BUCKET, REPORTS_BUCKET):
             self.s3.create_bucket(Bucket=bucket)
-        sns = boto3.client("sns", region_name=REGION)
+        sns = get_client("sns")
         self.topic = sns.create_topic(Name="alerts")["TopicArn"]
         sns.subscribe(TopicArn=self.topic, Protocol="sms", Endpoint="+15555550100")
 

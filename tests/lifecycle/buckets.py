@@ -7,10 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-import boto3
-
 from driftwarden.scan.stack import ScanSettings
-from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.conftest import Sandbox
+from tests.support.clients import get_client
 
 ACCOUNT = "123456789012"
 BUCKET = "shop-invoices"
@@ -79,10 +78,10 @@ class BucketFixture:
 def create_bucket(sandbox: Sandbox) -> BucketFixture:
     """Create a bucket and two topics, and treat undeclared changes as drift."""
     sandbox.settings = ScanSettings(undeclared="drift")
-    s3 = boto3.client("s3", region_name=REGION)
+    s3 = get_client("s3")
     s3.create_bucket(Bucket=BUCKET)
     for name in ("arrivals", "audit"):
-        boto3.client("sns", region_name=REGION).create_topic(Name=name)
+        get_client("sns").create_topic(Name=name)
     return BucketFixture(sandbox, s3)
 
 

@@ -6,7 +6,6 @@ import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-import boto3
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
@@ -33,6 +32,7 @@ from driftwarden.state import StateStore
 from driftwarden.state.source import StackSource
 from tests.lifecycle.authorization import WriteLog
 from tests.support.cli import use_fake_credentials
+from tests.support.clients import get_client
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
@@ -57,11 +57,11 @@ class Sandbox:
         self.settings = ScanSettings()
         self.calls: list[tuple[str, dict[str, Any]]] = []
         self._rows: dict[str, dict[str, Any]] = {}
-        boto3.client("s3", region_name=REGION).create_bucket(Bucket=BUCKET)
+        get_client("s3").create_bucket(Bucket=BUCKET)
 
     def client(self, service: str) -> Any:
         """Return a client for creating resources and changing them out of band."""
-        return boto3.client(service, region_name=REGION)
+        return get_client(service)
 
     def record(
         self,
@@ -96,9 +96,7 @@ class Sandbox:
 
     def _save(self) -> None:
         document = {"version": 8, "stackName": REF.name, "region": REGION, "resources": self._rows}
-        boto3.client("s3", region_name=REGION).put_object(
-            Bucket=BUCKET, Key=KEY, Body=json.dumps(document, default=str).encode()
-        )
+        get_client("s3").put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(document, default=str).encode())
 
     @property
     def state(self) -> StackState:
@@ -107,7 +105,7 @@ class Sandbox:
     @property
     def document(self) -> dict[str, Any]:
         """The raw state document in the bucket."""
-        body = boto3.client("s3", region_name=REGION).get_object(Bucket=BUCKET, Key=KEY)["Body"].read()
+        body = get_client("s3").get_object(Bucket=BUCKET, Key=KEY)["Body"].read()
         document: dict[str, Any] = json.loads(body)
         return document
 

@@ -9,7 +9,6 @@ from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
 
-import boto3
 import botocore.client
 import pytest
 from botocore.exceptions import ClientError
@@ -20,6 +19,7 @@ import record_decision.handler
 import request_approval.handler
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
+from tests.support.clients import get_client
 from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
@@ -359,7 +359,7 @@ def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) 
         **MACHINES,
         "REVERTIBLE_STACKS": json.dumps({"us-east-1/Shop": {}}),
         "STATE_BUCKET": "state",
-        "SNAPSHOT_KEY_ARN": boto3.client("kms").create_key()["KeyMetadata"]["Arn"],
+        "SNAPSHOT_KEY_ARN": get_client("kms").create_key()["KeyMetadata"]["Arn"],
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)

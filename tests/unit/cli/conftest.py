@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-import boto3
 import pytest
 from moto import mock_aws
 
 from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
+from tests.support.clients import get_client
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
@@ -26,7 +26,7 @@ CliRunner = Callable[..., CliResult]
 def aws(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     use_fake_credentials(monkeypatch, REGION)
     with mock_aws():
-        boto3.client("s3").create_bucket(Bucket=BUCKET)
+        get_client("s3").create_bucket(Bucket=BUCKET)
         yield
 
 
@@ -36,7 +36,7 @@ def run(aws: None, capsys: pytest.CaptureFixture[str]) -> CliRunner:
 
 
 def create_queue(name: str, **attributes: str) -> str:
-    return str(boto3.client("sqs").create_queue(QueueName=name, Attributes=attributes)["QueueUrl"])
+    return str(get_client("sqs").create_queue(QueueName=name, Attributes=attributes)["QueueUrl"])
 
 
 def build_queue_state(url: str, **properties: Any) -> dict[str, Any]:
@@ -47,6 +47,6 @@ def put_state(
     stack: str, resources: Any, *, version: Any = 8, region: str = REGION, body: bytes = b""
 ) -> None:
     document = {"version": version, "stackName": stack, "region": region, "resources": resources}
-    boto3.client("s3").put_object(
+    get_client("s3").put_object(
         Bucket=BUCKET, Key=f"cdkd/{stack}/{region}/state.json", Body=body or json.dumps(document).encode()
     )

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-import boto3
 import botocore.endpoint
 import pytest
 from botocore.endpoint import Endpoint
@@ -16,6 +15,7 @@ from botocore.exceptions import ConnectionClosedError
 
 from tests.faults.outcomes import load_documented_outcomes
 from tests.support.cli import CliResult
+from tests.support.clients import get_client
 from tests.unit.cli.conftest import BUCKET, REGION, CliRunner, build_queue_state, create_queue, put_state
 
 STACK, QUEUE_COUNT = "Shop", 10
@@ -108,11 +108,11 @@ def create_queues() -> list[str]:
 
 def modify_queues(queues: list[str]) -> None:
     for url in queues:
-        boto3.client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "77"})
+        get_client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "77"})
 
 
 def count_reverted(queues: list[str]) -> int:
-    sqs = boto3.client("sqs")
+    sqs = get_client("sqs")
     actual = [
         sqs.get_queue_attributes(QueueUrl=u, AttributeNames=["All"])["Attributes"]["VisibilityTimeout"]
         for u in queues
@@ -122,11 +122,11 @@ def count_reverted(queues: list[str]) -> int:
 
 
 def read_state() -> Any:
-    return json.loads(boto3.client("s3").get_object(Bucket=BUCKET, Key=STATE)["Body"].read())
+    return json.loads(get_client("s3").get_object(Bucket=BUCKET, Key=STATE)["Body"].read())
 
 
 def expire_lock() -> None:
-    s3 = boto3.client("s3")
+    s3 = get_client("s3")
     if s3.list_objects_v2(Bucket=BUCKET, Prefix=LOCK)["KeyCount"]:
         lock = json.loads(s3.get_object(Bucket=BUCKET, Key=LOCK)["Body"].read())
         s3.put_object(Bucket=BUCKET, Key=LOCK, Body=json.dumps({**lock, "expiresAt": 1}).encode())
