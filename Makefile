@@ -6,7 +6,10 @@ MAKEFLAGS += --jobs=2
 .DEFAULT_GOAL := help
 
 # The first Python that is new enough; a pyenv shim may exist and still not run.
-PYTHON ?= $(shell for python in python3 python3.13 python3.12 python3.11 python; do \
+# Prefer the system Python. It is faster than pyenv's default build, and distributions keep early patch releases,
+# which have bugs that later ones fixed.
+PYTHON ?= $(shell /usr/bin/python3 -c 'import ensurepip' 2>/dev/null && system=/usr/bin/python3; \
+	for python in $$system python3 python3.13 python3.12 python3.11 python; do \
 	$$python -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && { echo $$python; break; }; done)
 PY := .venv/bin/python
 PIP_INSTALL := -m pip install --disable-pip-version-check --quiet --no-compile
