@@ -43,6 +43,7 @@ def test_report_formats(planted: LeakHarness, assert_no_leaks: Check) -> None:
     assert_no_leaks(outputs)
 
 
+@pytest.mark.slow
 def test_revert_and_accept(planted: LeakHarness, assert_no_leaks: Check) -> None:
     outputs = {option: planted.run_cli(*DRIFT, option, "--yes") for option in ("--revert", "--accept")}
     stored = planted.read_new_objects()

@@ -161,6 +161,7 @@ class TestScanner:
 
 
 class TestApprovalGate:
+    @pytest.mark.slow
     def test_plan_notifications_documents_and_logs(
         self, writable: LeakHarness, assert_no_leaks: Check
     ) -> None:

@@ -107,6 +107,7 @@ def open_request(gate: Any) -> dict[str, Any]:
     return plan
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
 def test_retried_decision_is_recorded_once(gate: Any, connection: LossyConnection, after: bool) -> None:
     plan = open_request(gate)
