@@ -9,13 +9,13 @@ from datetime import datetime, timedelta
 from functools import cache, partial
 from typing import Final
 
-from coordinate_fleet.alert_state import AlertState
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.sender import MessageSender
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
+from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.notifications.alert.grouped import format_extent

@@ -18,6 +18,7 @@ from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, pl
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import MemberAccounts, build_scan_request, refresh_inventory
@@ -62,6 +63,10 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         "exclusions": exclusions,
         "excluded": is_excluded.get(True, []),
         "local_settings": local,
+        "listed_at": format_timestamp(parse_timestamp(event.started)),
+        "selection": {
+            key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet
+        },
     }
     changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
     due, inventory = plan_scans(event, bucket, changes)

@@ -10,9 +10,12 @@ import click
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import (
+    account_option,
+    check_regions,
     connection_options,
     create_session,
     deployment_options,
+    source_option,
     stack_regions_option,
 )
 
@@ -60,22 +63,33 @@ def init(
 
 @click.command()
 @click.argument("names", nargs=-1, metavar="[STACK|FLEET]...")
+@account_option
+@click.option(
+    "--stack-region",
+    "regions",
+    multiple=True,
+    metavar="REGION",
+    callback=check_regions,
+    help="Region of the stack.",
+)
+@source_option
 @deployment_options
 @click.pass_obj
-def scan(
-    redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, profile: str | None, as_json: bool
-) -> int:
-    """Run the deployed scanners now and show their results.
+def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **options: Any) -> int:
+    """Scan watched stacks now with the deployed scanners, and show the results.
 
-    They store reports and send alerts as on their schedule. Without names, all of them run.
+    Name a stack in any account and region, or a fleet. Without names, everything is scanned. `status` shows
+    the results at once. A listed stack alerts at once, and a fleet's stack with the fleet's next run.
 
     Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete or scan skipped.
     """
     from driftwarden.cli.commands.scan_now import scan_now
     from driftwarden.fleet.deployment import find_deployment
+    from driftwarden.fleet.watched import StackQuery
 
-    out = ConsoleOutput(json=as_json, redactor=redactor)
-    return scan_now(find_deployment(Clients(profile=profile), deployment, out.print_note), names, out)
+    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
+    found = find_deployment(Clients(profile=options["profile"]), deployment, out.print_note)
+    return scan_now(found, [StackQuery.from_options(name, options) for name in names or ["*"]], out)
 
 
 @click.command()

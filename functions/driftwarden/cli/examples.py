@@ -22,6 +22,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     ),
     "explain": (
         "driftwarden explain 3f0c6b5d6a1e-4d0f8f1d92b7c05e6a13f8d4",
+        "driftwarden explain Shop",
         "driftwarden explain Shop/Orders --verbose",
         "driftwarden explain Shop Orders --json",
     ),
@@ -54,7 +55,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "rules show": ("driftwarden rules show > ignore.toml", "driftwarden rules show --source cdkd"),
     "rules store": ("driftwarden rules store ignore.toml",),
     "rules validate": ("driftwarden rules validate ignore.toml",),
-    "scan": ("driftwarden scan", "driftwarden scan Shop --json"),
+    "scan": ("driftwarden scan", "driftwarden scan Shop --account 444455556666 --json"),
     "status": (
         "driftwarden status --severity high --owner payments",
         "driftwarden status 'Shop-*' --all --verbose",

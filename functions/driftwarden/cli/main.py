@@ -18,6 +18,7 @@ from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_help_examples, completion
 from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup, format_usage_error
 from driftwarden.cli.options import (
+    account_option,
     connection_options,
     create_session,
     deployment_option,
@@ -165,6 +166,7 @@ def _check_drift_options(options: dict[str, Any]) -> None:
 @program.command()
 @click.argument("target", metavar="ID|CONSTRUCT_PATH|STACK")
 @click.argument("resource", default="")
+@account_option
 @stack_regions_option
 @reports_option
 @deployment_option
@@ -176,6 +178,8 @@ def explain(redactor: Redactor, /, **options: Any) -> int:
 
     Name the id of a finding, a construct path, or a stack and a logical id. An id is found in any source and
     region, and in any account that the deployment watches. --verbose adds the decision about each value.
+
+    With only a stack, show whether it is watched, its last scan, and why each finding did or did not alert.
     """
     from driftwarden.cli.commands.explain import run_explain
 

@@ -71,6 +71,13 @@ stack_regions_option = click.option(
     help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, and for cdkd any region.",
 )
 
+account_option = click.option(
+    "--account",
+    default="",
+    metavar="ID",
+    help="Account of the stack, if several watched stacks have its name.",
+)
+
 reports_option = click.option(
     "--reports-bucket",
     envvar=["DRIFTWARDEN_REPORTS_BUCKET", "REPORTS_BUCKET"],

@@ -102,6 +102,8 @@ class StackInventory(VersionedModel):
         global_regions: The regions that log the global services of each account's stacks.
         exclusions: Those that the last run applied.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
+        listed_at: When the last run discovered the stacks; empty if an earlier release did.
+        selection: The fleet's `source`, `include` and `regions` in that run.
         local_settings: The `ScannerSettings` of a run without deployed settings. A deployment ignores them.
     """
 
@@ -118,6 +120,8 @@ class StackInventory(VersionedModel):
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
     excluded: list[FleetMember] = Field(default=[])
+    listed_at: Timestamp | Literal[""] = ""
+    selection: dict[str, Any] = Field(default={})
     local_settings: dict[str, Any] = Field(default={})
 
     def mark_alerted(self) -> Self:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.core.errors import DriftwardenError, UsageError
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, StackNotWatched
 from driftwarden.core.model import StackId
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
+from driftwarden.fleet.deployment import Deployment, StackScanTarget, translate_aws_errors
 from driftwarden.fleet.inventory import build_scan_request
+from driftwarden.fleet.watched import StackQuery, WatchedStacks
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,19 +25,26 @@ def find_stack_scanner(deployment: Deployment, stack: StackId) -> StackScanner:
     """Return the scanner of a listed stack, of a stack nested in one, or of a stack that a fleet found.
 
     Raises:
-        UsageError: The stack is not watched.
+        StackNotWatched: The message says why.
+        ConfigurationError: The deployment's release cannot scan one stack of a fleet.
         PublishError: A fleet's inventory could not be read.
     """
-    listed = {target.stack_id: target for target in deployment.list_targets(StackScanTarget)}
-    for name in stack.ref.lineage:
-        if target := listed.get(replace(stack, name=name)):
-            return StackScanner(target.arn, target.event | {"stack": stack.name, "region": stack.region})
-    for fleet in deployment.list_targets(FleetScanTarget):
-        inventory = fleet.load_inventory(deployment.reports)
-        for member in inventory.members if inventory else ():
-            if member.stack_id == stack:
-                return StackScanner(fleet.scanner_arn, build_scan_request(fleet.name, stack))
-    raise UsageError(f"Stack {stack.description} is not watched.")
+    return get_stack_scanner(WatchedStacks(deployment.reports, deployment), stack)
+
+
+def get_stack_scanner(watched: WatchedStacks, stack: StackId) -> StackScanner:
+    """Like `find_stack_scanner`, but reuse the inventories that `watched` has read."""
+    target = watched.find_target(stack)
+    if target is None:
+        reasons = " ".join(watched.explain_unwatched(StackQuery.from_stack(stack)))
+        raise StackNotWatched(f"{stack.description} is not watched. {reasons}")
+    if isinstance(target, StackScanTarget):
+        return StackScanner(target.arn, target.event | {"stack": stack.name, "region": stack.region})
+    if not target.scanner_arn:
+        raise ConfigurationError(
+            f"Upgrade the deployment to scan one stack, or scan the fleet {target.name}."
+        )
+    return StackScanner(target.scanner_arn, build_scan_request(target.name, stack))
 
 
 def invoke_scanner(deployment: Deployment, scanner: StackScanner, **fields: Any) -> dict[str, Any]:

@@ -274,9 +274,9 @@ def test_aws_region_selects_the_region(run: CliRunner, monkeypatch: pytest.Monke
     assert "region eu-west-1" in run("doctor").out
 
 
-def test_scan_lists_the_available_names(run: CliRunner) -> None:
+def test_scan_suggests_a_similar_name(run: CliRunner) -> None:
     deploy()
-    assert "matches Shpo. Available: Shop." in run("scan", "Shpo").err
+    assert "a similar name: Shop." in run("scan", "Shpo").err
 
 
 def test_checks_nested_stacks(run: CliRunner) -> None:

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from driftwarden.cli.commands import inspect
+from driftwarden.cli.commands.explain_stack import explain_stack
 from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.commands.session import CommandSession, load_ignore_rules, scan_for_findings
 from driftwarden.cli.commands.stored_finding import StoredFinding, find_stored_stack, load_stored_finding
@@ -54,7 +55,11 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
     """
     target, resource = options["target"], options["resource"]
     if not resource and not identifies_stack(target):
-        raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
+        if session.out.json:
+            raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
+        return explain_stack(session, options)
+    if options["account"]:
+        raise UsageError("--account applies only to a stack. For a resource, name its finding's id.")
     name = resource or target
     bucket = find_reports_bucket(session, options["reports_bucket"], options["deployment"])
     stack = _find_stored_stack(session, bucket, name) if is_finding_id(target) else None

@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from fnmatch import fnmatchcase
 from functools import partial
@@ -15,16 +15,20 @@ from typing import Any, Final
 
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.core.errors import DriftwardenError, UsageError
+from driftwarden.core.errors import DriftwardenError, StackNotWatched
 from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, translate_aws_errors
-from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
+from driftwarden.fleet.scanners import get_stack_scanner, invoke_scanner
+from driftwarden.fleet.watched import StackQuery, WatchedStacks
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_report_key
+from driftwarden.reports.history.alert_policy import find_unsent_changes
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import HISTORIES, build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.text import format_report
 from driftwarden.secrets.redact import Redactor
@@ -47,17 +51,16 @@ class ScanResult:
         return {"name": self.name, "exitStatus": self.exit_status, "message": self.message, "report": report}
 
 
-def scan_now(deployment: Deployment, patterns: Sequence[str], out: ConsoleOutput) -> int:
-    """Run the scanners and fleets whose names match, or all of them, and return the exit status.
+def scan_now(deployment: Deployment, queries: Sequence[StackQuery], out: ConsoleOutput) -> int:
+    """Scan the stacks and run the fleets that match, and return the exit status.
 
     Raises:
-        UsageError: A pattern matches nothing.
+        UsageError: A name is ambiguous, or matches nothing.
     """
-    results = []
+    results, watched = [], WatchedStacks(deployment.reports, deployment)
     with ThreadPoolExecutor(_MAX_CONCURRENT_SCANS) as pool:
-        for result in chain.from_iterable(
-            pool.map(partial(_run_target, deployment), _select_targets(deployment, patterns))
-        ):
+        targets = _select_targets(watched, queries)
+        for result in chain.from_iterable(pool.map(partial(_run_target, deployment, watched), targets)):
             results.append(result)
             for line in () if out.json else _format_result(deployment, result):
                 out.print_line(line)
@@ -66,34 +69,45 @@ def scan_now(deployment: Deployment, patterns: Sequence[str], out: ConsoleOutput
     return combine_exit_codes(*(result.exit_status for result in results))
 
 
-def _select_targets(
-    deployment: Deployment, patterns: Sequence[str]
-) -> list[StackScanTarget | FleetScanTarget]:
-    targets = deployment.list_targets(StackScanTarget) + deployment.list_targets(FleetScanTarget)
-    patterns = patterns or ["*"]
-    for pattern in patterns:
-        if not any(fnmatchcase(target.name, pattern) for target in targets):
-            names = ", ".join(dict.fromkeys(target.name for target in targets)) or "none"
-            raise UsageError(f"No deployed scanner or fleet matches {pattern}. Available: {names}.")
-    return [target for target in targets if any(fnmatchcase(target.name, pattern) for pattern in patterns)]
+def _select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> list[StackId | FleetScanTarget]:
+    """Return the fleets to run, and the stacks that neither these nor the scan of a parent covers."""
+    stacks, fleets = set[StackId](), dict[str, FleetScanTarget]()
+    for query in queries:
+        is_plain = query == StackQuery(query.name)
+        named = {name: f for name, f in watched.fleets.items() if is_plain and fnmatchcase(name, query.name)}
+        # Only its history shows that a stack is nested in a listed one.
+        scanned = watched.reports.list_stacks(HISTORIES) if "~" in query.name else ()
+        found = query.select(filter(watched.find_target, (*watched.listed, *watched.discovered, *scanned)))
+        if not (found or named):
+            reasons = " ".join(watched.explain_unwatched(query))
+            raise StackNotWatched(f"No watched stack or fleet matches {query.name}. {reasons}")
+        stacks, fleets = stacks.union(found), fleets | named
+
+    def has_selected_parent(stack: StackId) -> bool:
+        return any(replace(stack, name=name) in stacks for name in stack.ref.lineage[1:])
+
+    # A fleet scans each nested stack separately. The scanner of a listed stack scans them all.
+    stacks |= set(filter(has_selected_parent, watched.discovered))
+    covered = {stack for stack, fleet in watched.discovered.items() if fleet.name in fleets}
+    covered |= set(filter(has_selected_parent, stacks)).difference(watched.discovered, watched.listed)
+    return [*sorted(stacks - covered), *fleets.values()]
 
 
-def _run_target(deployment: Deployment, target: StackScanTarget | FleetScanTarget) -> list[ScanResult]:
+def _run_target(
+    deployment: Deployment, watched: WatchedStacks, target: StackId | FleetScanTarget
+) -> list[ScanResult]:
     try:
-        with translate_aws_errors("run the scan"):
-            if isinstance(target, FleetScanTarget):
+        if isinstance(target, FleetScanTarget):
+            with translate_aws_errors("run the scan"):
                 return list(_collect_fleet_results(deployment, target, _run_fleet(deployment, target)))
-            return _invoke_scanner(deployment, target)
+        scanner = get_stack_scanner(watched, target)
+        body, fleet = invoke_scanner(deployment, scanner), scanner.event.get("fleet", "")
+        return [_load_result(deployment, entry, fleet) for entry in (body, *body.get("nested", ()))]
     except DriftwardenError as error:
         return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
 
 
-def _invoke_scanner(deployment: Deployment, target: StackScanTarget) -> list[ScanResult]:
-    body = invoke_scanner(deployment, find_stack_scanner(deployment, target.stack_id))
-    return [_load_result(deployment, entry) for entry in (body, *body.get("nested", ()))]
-
-
-def _load_result(deployment: Deployment, body: dict[str, Any]) -> ScanResult:
+def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> ScanResult:
     if "skipped" in body:
         return ScanResult(name=body["stack"], exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
     stored = deployment.reports.get(body["report"]) if body["report"] else None
@@ -104,9 +118,10 @@ def _load_result(deployment: Deployment, body: dict[str, Any]) -> ScanResult:
             f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
             f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
         ) from error
-    message = " ".join(
-        ["An alert was sent." if body["alerted"] else "No new alert was sent.", *body["problems"]]
-    )
+    alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
+    if fleet and find_unsent_changes(load_history(deployment.reports, report.stack_id).history).is_alert_due:
+        alert = f"The next run of fleet {fleet} sends the alert."
+    message = " ".join([alert, *body["problems"]])
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
 
 

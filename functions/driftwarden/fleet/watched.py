@@ -1,0 +1,158 @@
+"""Which stacks a deployment watches, and why it does not watch another. Only stored data is read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from fnmatch import fnmatchcase
+from functools import cached_property
+from typing import Any
+
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
+from driftwarden.core.errors import UsageError
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.sources import FleetDefinition
+from driftwarden.reports.storage.keys import FLEETS
+from driftwarden.reports.storage.s3 import ReportBucket
+
+
+@dataclass(frozen=True, slots=True)
+class StackQuery:
+    """A stack name or glob pattern, and the options that narrow it. An empty option matches every stack."""
+
+    name: str
+    account: str = ""
+    regions: Sequence[str] = ()
+    source: str | None = None
+
+    @classmethod
+    def from_options(cls, name: str, options: Mapping[str, Any]) -> StackQuery:
+        """Build a query from `--account`, `--stack-region` and `--source`."""
+        return cls(
+            name, options["account"], tuple(r for r in options["regions"] if r != "all"), options["source"]
+        )
+
+    @classmethod
+    def from_stack(cls, stack: StackId) -> StackQuery:
+        """Build a query for exactly one stack."""
+        return cls(stack.name, stack.account, [stack.region], stack.source)
+
+    def select(self, stacks: Iterable[StackId]) -> list[StackId]:
+        """Return the matching stacks. Raises `UsageError` with the choices if a name is ambiguous."""
+        found = sorted(
+            stack
+            for stack in set(stacks)
+            if fnmatchcase(stack.name, self.name)
+            and self.account in ("", stack.account)
+            and self.source in (None, stack.source)
+            and stack.region in (self.regions or [stack.region])
+        )
+        if len(found) > 1 and all(stack.name == self.name for stack in found):
+            has_sources = len({stack.source for stack in found}) > 1
+            choices = (
+                f"--account {s.account} --stack-region {s.region}" + f" --source {s.source}" * has_sources
+                for s in found
+            )
+            raise UsageError(f"{len(found)} stacks are named {self.name}. Add one of: {'; '.join(choices)}")
+        return found
+
+
+class WatchedStacks:
+    """The listed and the discovered stacks. Members raise `PublishError` if the bucket cannot be read.
+
+    Without a deployment, the listed stacks are unknown, and every fleet in the bucket counts.
+    """
+
+    def __init__(self, reports: ReportBucket, deployment: Deployment | None) -> None:
+        self.reports = reports
+        self.deployment = deployment
+        self.listed = {t.stack_id: t for t in deployment.list_targets(StackScanTarget)} if deployment else {}
+
+    @cached_property
+    def fleets(self) -> dict[str, FleetScanTarget]:
+        """The fleets by name."""
+        if self.deployment:
+            return {fleet.name: fleet for fleet in self.deployment.list_targets(FleetScanTarget)}
+        names = (entry["Key"].split("/")[1] for entry in self.reports.list_objects(FLEETS))
+        return {name: FleetScanTarget(name=name, arn="", interval_minutes=0) for name in names}
+
+    @cached_property
+    def inventories(self) -> dict[str, StackInventory | None]:
+        """What each fleet's last run discovered, if it has run."""
+        return {name: fleet.load_inventory(self.reports) for name, fleet in self.fleets.items()}
+
+    @cached_property
+    def discovered(self) -> dict[StackId, FleetScanTarget]:
+        """The fleet of each discovered stack."""
+        inventories = filter(None, self.inventories.values())
+        return {member.stack_id: self.fleets[i.fleet] for i in inventories for member in i.members}
+
+    def find_target(self, stack: StackId) -> StackScanTarget | FleetScanTarget | None:
+        """Return the scanner of the stack or of its nearest listed ancestor, or else its fleet."""
+        listed = (self.listed.get(replace(stack, name=name)) for name in stack.ref.lineage)
+        return next(filter(None, listed), None) or self.discovered.get(stack)
+
+    def format_command(self, *arguments: str) -> str:
+        """Return a CLI command line that addresses the deployment."""
+        if self.deployment:
+            return self.deployment.format_command(*arguments)
+        return format_cli_command(DEFAULT_DEPLOYMENT, *arguments)
+
+    def explain_unwatched(self, query: StackQuery) -> Iterator[str]:
+        """Yield sentences that say why no stack of this name is watched, and what to do."""
+        root = StackRef(query.name, "").root.name
+        if root != query.name and any(stack.name == root for stack in self.listed):
+            yield f"If it is new, `{self.format_command('scan', root)}` finds it through its parent."
+        elif self.listed:
+            yield "It is not one of the listed stacks."
+        known = sorted({*self.listed, *self.discovered})
+        if other := next((stack for stack in known if stack.name == query.name), None):
+            yield f"Another stack of this name is watched: {other.description} ({other.source})."
+        elif not query.account and (names := get_close_matches(query.name, {stack.name for stack in known})):
+            yield f"Watched stacks with a similar name: {', '.join(sorted(names))}."
+        for name, inventory in self.inventories.items():
+            scan = f"`{self.format_command('scan', name)}`"
+            if inventory is None:
+                yield f"Fleet {name} has not discovered any stack yet. {scan} runs it now."
+            elif reason := _find_mismatch(inventory, query):
+                yield f"Fleet {name} {reason}."
+            else:
+                yield from _explain_missing(inventory, query)
+                yield f"If the stack is new, the next run discovers it. {scan} starts one now."
+
+
+def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
+    """Return why the fleet skips such a stack, or "" if it may select it."""
+    fleet, lineage = FleetDefinition.model_validate(inventory.selection), StackRef(query.name, "").lineage
+
+    def matches(values: Sequence[str], patterns: Sequence[str]) -> bool:
+        return not any(values) or any(fnmatchcase(value, glob) for value in values for glob in patterns)
+
+    if not matches(lineage, fleet.include):
+        return f"selects only the names {', '.join(fleet.include)}"
+    if not matches(query.regions, fleet.regions):
+        return f"selects only the regions {', '.join(fleet.regions)}"
+    if not matches([query.source or ""], fleet.kinds):
+        return f"selects only {fleet.source} stacks"
+    for rule in inventory.exclusions:
+        parts = ((lineage, rule.stack), (query.regions, rule.region), ([query.account], rule.account))
+        if all(matches(values, [pattern]) for values, pattern in parts):
+            return f"excludes {rule.scope}: {rule.reason.rstrip('.')}"
+    is_unreadable = any(query.account in gap.source for gap in inventory.gaps)
+    if query.account and query.account not in inventory.listed_accounts and not is_unreadable:
+        return f"does not cover account {query.account}"
+    return ""
+
+
+def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[str]:
+    regions = FleetDefinition.model_validate(inventory.selection).regions
+    places = "all enabled regions" if "*" in regions else f"only {', '.join(regions)}"
+    yield (
+        f"Fleet {inventory.fleet} did not find it{inventory.listed_at and f' at {inventory.listed_at}'}. "
+        f"It searches {places} of {len(inventory.listed_accounts):,} account(s)."
+    )
+    if gaps := [gap for gap in inventory.gaps if query.account in gap.source]:
+        yield f"{len(gaps):,} source(s) could not be read, such as {gaps[0].source}: {gaps[0].reason}"

@@ -1,0 +1,238 @@
+"""`driftwarden scan STACK` and `driftwarden explain STACK` over the results of real scans."""
+
+from __future__ import annotations
+
+import io
+import json
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DeploymentNotFound, UsageError
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.fleet.deployment import (
+    CloudFormationStack,
+    Deployment,
+    FleetScanTarget,
+    ScanTarget,
+    StackScanTarget,
+)
+from driftwarden.fleet.watched import StackQuery
+from scan_stack.handler import handler as scan_stack
+from tests.handlers.alerts.memory_aws import ACCOUNT
+from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet
+from tests.handlers.alerts.test_status import list_rows
+from tests.handlers.alerts.tool_estate import build_queue
+from tests.handlers.alerts.watched_stack import HISTORY, WatchedStack
+from tests.support.cli import invoke_cli_without_capsys as invoke
+
+__all__ = ["fleet", "new_fleet"]
+
+FLEET = FleetScanTarget(name="all", arn="machine", scanner_arn="scanner", interval_minutes=75)
+LISTED = StackScanTarget(
+    name="Shop",
+    arn="scanner",
+    interval_minutes=114,
+    account=ACCOUNT,
+    region="us-east-1",
+    state_bucket="state",
+    state_prefix="cdkd",
+)
+
+
+def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
+    """Make the CLI find a deployment with one fleet or listed stack."""
+    outputs = {"ReportsBucket": "reports", type(target).__name__: target.model_dump_json()}
+    main = CloudFormationStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
+    monkeypatch.delenv("DRIFTWARDEN_REPORTS_BUCKET")
+    monkeypatch.setattr("driftwarden.cli.commands.explain.explain_stack", _explain_without_bucket)
+    monkeypatch.setattr(
+        "driftwarden.fleet.deployment.find_deployment",
+        lambda *_, **__: Deployment(clients=Clients(), main=main),
+    )
+
+
+def _explain_without_bucket(session: Any, options: dict[str, Any]) -> int:
+    """The handlers' `REPORTS_BUCKET` is also a variable of the CLI, which would then skip the deployment."""
+    from driftwarden.cli.commands.explain_stack import explain_stack
+
+    return explain_stack(session, options | {"reports_bucket": None})
+
+
+def explain(*arguments: str) -> str:
+    result = invoke("explain", *arguments)
+    assert result.status == 0, result.err
+    print(result.out)
+    return result.out
+
+
+@pytest.fixture
+def shops(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> Shops:
+    """A fleet after its first run, whose scanner the CLI can invoke."""
+    call = fleet.account.call
+
+    def intercept(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation != "Invoke":
+            return call(operation, request)
+        response = scan_stack(json.loads(request["Payload"]), fleet.account._create_context())
+        return {"Payload": io.BytesIO(json.dumps(response).encode())}
+
+    monkeypatch.setattr(fleet.account, "call", intercept)
+    deploy(monkeypatch, FLEET)
+    return fleet
+
+
+class TestScan:
+    def test_status_changes_at_once_and_the_next_run_alerts_once(self, shops: Shops) -> None:
+        for value, rows, kind in ((5, ["open"], "drift"), (None, [], "resolved")):
+            queue = shops.account.get("Shop1", "Queue")
+            queue["VisibilityTimeout"] = value or build_queue("")["Properties"]["VisibilityTimeout"]
+            shops.wait(0.01)
+            result = invoke("scan", "Shop1")
+            print(result.out)
+            assert (result.status, "The next run of fleet all sends the alert" in result.out) == (
+                len(rows),
+                True,
+            )
+            assert (list_rows("Shop1"), shops.receive_alerts()) == (rows, [])
+            assert [alert["kind"] for alert in shops.run(is_scheduled=True)] == [kind]
+            assert "No new alert" in invoke("scan", "Shop1").out
+            assert shops.run() == []
+
+    def test_pattern_scans_each_match(self, shops: Shops) -> None:
+        assert shops
+        results = json.loads(invoke("scan", "Shop[12]", "Shop1", "--json").out)
+        assert [result["name"] for result in results] == ["Shop1", "Shop2"]
+
+    def test_new_stack_names_the_command_that_discovers_it(self, shops: Shops) -> None:
+        shops.deploy("Billing")
+        result = invoke("scan", "Billing")
+        print(result.err)
+        assert (result.status, "`driftwarden scan all` starts one now" in result.err) == (1, True)
+        shops.run()
+        assert invoke("scan", "Billing").status == 0
+
+    def test_ambiguous_name_lists_the_options_that_select_each_stack(self) -> None:
+        stacks = [StackId("1" * 12, "eu-west-1", "Shop"), StackId("2" * 12, "us-east-1", "Shop")]
+        with pytest.raises(
+            UsageError, match="1 --stack-region eu-west-1; --account 2+ --stack-region us-east-1$"
+        ):
+            StackQuery("Shop").select(stacks)
+        assert StackQuery("Shop", account="2" * 12).select(stacks) == stacks[1:]
+        assert StackQuery("Shop", regions=["eu-west-1"]).select(stacks) == stacks[:1]
+        assert StackQuery("Sh*").select([*stacks, StackId("1", "r", "Shed")])[1:] == stacks
+        with pytest.raises(UsageError, match="--source cloudformation"):
+            StackQuery("Shop").select(
+                [stacks[0], StackId("1" * 12, "eu-west-1", "Shop", SourceKind.CLOUDFORMATION)]
+            )
+
+
+class TestFleetStack:
+    def test_finding_waits_and_is_alerted_and_ends(self, shops: Shops) -> None:
+        assert "Nothing was found" in explain("Shop1")
+        shops.edit("Shop1", Policy=PUBLIC)
+        invoke("scan", "Shop1")
+        assert "The alert waits for the next run of fleet all." in explain("Shop1")
+        shops.run()
+        text = explain("Shop1")
+        assert all(
+            part in text for part in ("watched by fleet all", "Next run: by", "Alerted at", "daily reminder")
+        )
+        del shops.account.get("Shop1", "Queue")["Policy"]
+        shops.run()
+        assert "That was announced at" in explain("Shop1")
+
+    def test_burst_is_held_and_then_grouped(self, shops: Shops) -> None:
+        shops.subscribe(*STACKS)
+        held = [stack for stack in STACKS if not shops.send_event(stack, "Logs")]
+        assert "held to group it" in explain(held[0])
+        shops.run()
+        assert "with other findings" in explain(held[0])
+
+    def test_missing_subscriber_is_named(self, shops: Shops) -> None:
+        shops.account.empty_topics.add("alerts")
+        shops.edit("Shop1", VisibilityTimeout=5)
+        shops.run()
+        assert "no confirmed subscriber. It is retried by the next run" in explain("Shop1")
+
+    def test_rule_and_exclusion_are_given_with_their_reasons(self, shops: Shops) -> None:
+        shops.account.objects["ignore.toml"] = RULE + b'[[exclude]]\nstack = "Shop2"\nreason = "a sandbox"\n'
+        shops.subscribe("Shop1")
+        shops.run()
+        assert "Suppressed: ignored" in explain("Shop1")
+        assert "is not watched.\nFleet all excludes Shop2: a sandbox." in explain("Shop2")
+        assert "a sandbox" in invoke("scan", "Shop2").err
+
+    @pytest.mark.parametrize(
+        ("arguments", "reason"),
+        [
+            (["Billing"], "selects only the names Shop*"),
+            (["Shop9", "--stack-region", "eu-west-1"], "selects only the regions us-east-1"),
+            (["Shop9", "--source", "cdkd"], "selects only cloudformation stacks"),
+            (["Shop1", "--account", "999988887777"], "does not cover account 999988887777"),
+            (["Shop9"], "It searches only us-east-1 of 1 account(s)"),
+        ],
+    )
+    def test_unwatched_stack_has_a_reason(self, shops: Shops, arguments: list[str], reason: str) -> None:
+        shops.table["include"] = ["Shop*"]
+        shops.run(is_scheduled=True)
+        text = explain(*arguments)
+        assert (f"{arguments[0]} is not watched" in text, reason in text) == (True, True)
+
+
+class TestListedStack:
+    @pytest.fixture(autouse=True)
+    def _deploy(self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+        assert stack
+        deploy(monkeypatch, LISTED)
+
+    def test_reminder_is_sent_after_the_time_that_is_shown(self, stack: WatchedStack) -> None:
+        stack.live["Ssh"] = 1
+        stack.scan()
+        alerted = parse_timestamp(json.loads(stack.objects[HISTORY])["findings"][0]["lastAlerted"])
+        assert f"first scan after {format_timestamp(alerted + timedelta(hours=4))}." in explain("Shop")
+        stack.wait(4.01)
+        assert "Next scan: overdue" in explain("Shop")
+        assert stack.scan()
+
+    def test_deployment_holds_the_alert(self, stack: WatchedStack) -> None:
+        stack.live["Queue"] = 90
+        stack.lock()
+        assert stack.scan() == []
+        assert "a deployment of this stack" in explain("Shop")
+
+    def test_failed_publish_is_named(self, stack: WatchedStack) -> None:
+        stack.live["Queue"] = 90
+        stack.scan(fault="Publish")
+        assert "was not delivered" in explain("Shop")
+
+    def test_acceptance_is_shown_without_a_secret(
+        self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        key = "AKIA" + "IOSFODNN7EXAMPLE"
+        stack.live["Ssh"] = 1
+        stack.accept("Ssh", "--reason", f"vendor {key} \x1b[2J")
+        stack.scan()
+        text = explain("Shop")
+        assert ("Suppressed: accepted" in text, "\x1b" in text) == (True, False)
+
+    def test_failed_scan_is_not_called_clean(self, stack: WatchedStack) -> None:
+        stack.deny_state()
+        stack.scan()
+        text = explain("Shop")
+        assert ("The last scan failed" in text, "Nothing was found" in text) == (True, False)
+
+    def test_unreadable_history_is_an_error(self, stack: WatchedStack) -> None:
+        stack.denied.add(HISTORY)
+        result = invoke("explain", "Shop")
+        assert (result.status, "is unreadable" in result.err) == (1, True)
+
+    def test_missing_deployment_is_the_reason(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        def fail(*_: object, **__: object) -> None:
+            raise DeploymentNotFound("There is no deployment.")
+
+        monkeypatch.setattr("driftwarden.fleet.deployment.find_deployment", fail)
+        assert "There is no deployment. Nothing watches Shop" in invoke("explain", "Shop").err
