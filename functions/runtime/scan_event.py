@@ -103,11 +103,9 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
         UsageError: The event is not a scan request, or this function does not scan the stack.
         PublishError: A fleet's inventory could not be read.
     """
+    apply_settings = _apply_deployed if environment.settings else _apply_local
     try:
-        event = ScanEvent.model_validate(raw)
-        event = (
-            _apply_deployed(event, environment) if environment.settings else _apply_local(event, environment)
-        )
+        event = apply_settings(ScanEvent.model_validate(raw), environment)
     except ValidationError as error:
         raise UsageError(
             f"The event is not a scan request: {format_validation_error(error)}. "
@@ -115,11 +113,8 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
         ) from None
     # A nested stack ends with a deployment of its parent. A missing listed stack is an error.
     is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
-    update = {
-        "account": _get_role_account(event.role_arn),
-        "allow_destroyed": event.allow_destroyed or is_nested,
-    }
-    return event.model_copy(update=update)
+    may_end = event.allow_destroyed or is_nested
+    return event.model_copy(update={"account": _get_role_account(event.role_arn), "allow_destroyed": may_end})
 
 
 def _apply_deployed(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:

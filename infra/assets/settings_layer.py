@@ -8,9 +8,11 @@ from __future__ import annotations
 import json
 import tempfile
 from pathlib import Path
+from typing import cast
 
 import aws_cdk as cdk
 from aws_cdk import aws_lambda as lambda_
+from constructs import Construct
 
 from driftwarden.core.errors import ConfigurationError
 
@@ -45,7 +47,7 @@ def add_settings(function: lambda_.Function, variable: str, document: object) ->
     (package / "__init__.py").write_text("")
     (package / DOCUMENT).write_text(text)
     layer = lambda_.LayerVersion(
-        function.node.scope or function,
+        cast("Construct", function.node.scope),
         "Settings",
         description="Driftwarden: settings of the watched stacks",
         code=lambda_.Code.from_asset(str(folder)),

@@ -115,8 +115,8 @@ class WatchedStacks:
             yield f"Watched stacks with a similar name: {', '.join(sorted(names))}."
         for name, inventory in self.inventories.items():
             scan = f"`{self.format_command('scan', name)}`"
-            if inventory is None:
-                yield f"Fleet {name} has not discovered any stack yet. {scan} runs it now."
+            if not (inventory and inventory.listed_at):
+                yield f"Fleet {name} has not discovered it yet. {scan} runs it now."
             elif reason := _find_mismatch(inventory, query):
                 yield f"Fleet {name} {reason}."
             else:
@@ -151,7 +151,7 @@ def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[s
     regions = FleetDefinition.model_validate(inventory.selection).regions
     places = "all enabled regions" if "*" in regions else f"only {', '.join(regions)}"
     yield (
-        f"Fleet {inventory.fleet} did not find it{inventory.listed_at and f' at {inventory.listed_at}'}. "
+        f"Fleet {inventory.fleet} did not find it at {inventory.listed_at}. "
         f"It searches {places} of {len(inventory.listed_accounts):,} account(s)."
     )
     if gaps := [gap for gap in inventory.gaps if query.account in gap.source]:

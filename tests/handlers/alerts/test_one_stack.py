@@ -10,22 +10,22 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.explain_stack import explain_stack
 from driftwarden.core.errors import DeploymentNotFound, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment import (
-    CloudFormationStack,
     Deployment,
     FleetScanTarget,
     ScanTarget,
     StackScanTarget,
 )
+from driftwarden.fleet.region_search import CloudFormationStack
 from driftwarden.fleet.watched import StackQuery
 from scan_stack.handler import handler as scan_stack
-from tests.handlers.alerts.memory_aws import ACCOUNT
+from tests.handlers.alerts.memory_aws import ACCOUNT, TAGS
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet
 from tests.handlers.alerts.test_status import list_rows
-from tests.handlers.alerts.tool_estate import build_queue
 from tests.handlers.alerts.watched_stack import HISTORY, WatchedStack
 from tests.support.cli import invoke_cli_without_capsys as invoke
 
@@ -57,16 +57,22 @@ def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
 
 def _explain_without_bucket(session: Any, options: dict[str, Any]) -> int:
     """The handlers' `REPORTS_BUCKET` is also a variable of the CLI, which would then skip the deployment."""
-    from driftwarden.cli.commands.explain_stack import explain_stack
-
     return explain_stack(session, options | {"reports_bucket": None})
 
 
 def explain(*arguments: str) -> str:
     result = invoke("explain", *arguments)
     assert result.status == 0, result.err
-    print(result.out)
     return result.out
+
+
+def list_requested(monkeypatch: pytest.MonkeyPatch, *names: str) -> list[str]:
+    """Return the stacks for which `scan` invokes a scanner."""
+    monkeypatch.setattr(
+        "driftwarden.cli.commands.scan_now.invoke_scanner",
+        lambda _, scanner: scanner.event | {"skipped": "busy"},
+    )
+    return [result["name"] for result in json.loads(invoke("scan", *names, "--json").out)]
 
 
 @pytest.fixture
@@ -87,12 +93,10 @@ def shops(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> Shops:
 
 class TestScan:
     def test_status_changes_at_once_and_the_next_run_alerts_once(self, shops: Shops) -> None:
-        for value, rows, kind in ((5, ["open"], "drift"), (None, [], "resolved")):
-            queue = shops.account.get("Shop1", "Queue")
-            queue["VisibilityTimeout"] = value or build_queue("")["Properties"]["VisibilityTimeout"]
+        for value, rows, kind in ((5, ["open"], "drift"), (30, [], "resolved")):
+            shops.edit("Shop1", VisibilityTimeout=value)
             shops.wait(0.01)
             result = invoke("scan", "Shop1")
-            print(result.out)
             assert (result.status, "The next run of fleet all sends the alert" in result.out) == (
                 len(rows),
                 True,
@@ -107,10 +111,26 @@ class TestScan:
         results = json.loads(invoke("scan", "Shop[12]", "Shop1", "--json").out)
         assert [result["name"] for result in results] == ["Shop1", "Shop2"]
 
+    def test_nested_members_are_scanned_with_their_parent(
+        self, shops: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        inventory = json.loads(shops.account.objects[key := "fleets/all/inventory.json"])
+        inventory["members"].append(inventory["members"][0] | {"stack": "Shop1~Data"})
+        shops.account.objects[key] = json.dumps(inventory).encode()
+        assert list_requested(monkeypatch, "Shop1") == ["Shop1", "Shop1~Data"]
+
+    def test_stack_nested_in_a_listed_one_is_scanned_once(
+        self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        deploy(monkeypatch, LISTED)
+        stack.objects[HISTORY.replace("Shop", "Shop~Data")] = b"{}"
+        assert list_requested(monkeypatch, "Shop~Data") == ["Shop~Data"]
+        assert list_requested(monkeypatch, "Shop~Data", "Shop") == ["Shop"]
+        assert "`driftwarden scan Shop` finds it" in invoke("scan", "Shop~New").err
+
     def test_new_stack_names_the_command_that_discovers_it(self, shops: Shops) -> None:
         shops.deploy("Billing")
         result = invoke("scan", "Billing")
-        print(result.err)
         assert (result.status, "`driftwarden scan all` starts one now" in result.err) == (1, True)
         shops.run()
         assert invoke("scan", "Billing").status == 0
@@ -118,7 +138,7 @@ class TestScan:
     def test_ambiguous_name_lists_the_options_that_select_each_stack(self) -> None:
         stacks = [StackId("1" * 12, "eu-west-1", "Shop"), StackId("2" * 12, "us-east-1", "Shop")]
         with pytest.raises(
-            UsageError, match="1 --stack-region eu-west-1; --account 2+ --stack-region us-east-1$"
+            UsageError, match=r"1 --stack-region eu-west-1; --account 2+ --stack-region us-east-1$"
         ):
             StackQuery("Shop").select(stacks)
         assert StackQuery("Shop", account="2" * 12).select(stacks) == stacks[1:]
@@ -183,6 +203,13 @@ class TestFleetStack:
         assert (f"{arguments[0]} is not watched" in text, reason in text) == (True, True)
 
 
+def test_reports_bucket_is_enough_to_explain_the_findings(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    text = explain("Shop")
+    assert all(part in text for part in ("port 22 is open", "Alerted at", "Not compared: Function"))
+
+
 class TestListedStack:
     @pytest.fixture(autouse=True)
     def _deploy(self, stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -204,6 +231,11 @@ class TestListedStack:
         assert stack.scan() == []
         assert "a deployment of this stack" in explain("Shop")
 
+    def test_reported_addition_does_not_count_as_drift(self, stack: WatchedStack) -> None:
+        stack.live[next(iter(TAGS))] = 1
+        assert stack.scan(undeclared="report") == []
+        assert "Not alerted: the template does not declare the value" in explain("Shop")
+
     def test_failed_publish_is_named(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90
         stack.scan(fault="Publish")
@@ -217,7 +249,7 @@ class TestListedStack:
         stack.accept("Ssh", "--reason", f"vendor {key} \x1b[2J")
         stack.scan()
         text = explain("Shop")
-        assert ("Suppressed: accepted" in text, "\x1b" in text) == (True, False)
+        assert ("Suppressed: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
 
     def test_failed_scan_is_not_called_clean(self, stack: WatchedStack) -> None:
         stack.deny_state()
