@@ -123,6 +123,8 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> N
         send_change_event(emulator, event, deployment=STACK)
         assert f"--deployment {STACK}" in gate.deployment.wait_for_alerts({"Billing"})["Billing"].raw
         assert "DelaySeconds" in run("status", "Billing").out
+        assert "1 resource drifted" in run("scan", "Billing").out
+        assert "Alerted at" in run("explain", "Billing").out
         doctor = run("doctor")
         assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
 

@@ -23,7 +23,7 @@ from driftwarden.fleet.deployment import (
 from driftwarden.fleet.region_search import CloudFormationStack
 from driftwarden.fleet.watched import StackQuery
 from scan_stack.handler import handler as scan_stack
-from tests.handlers.alerts.memory_aws import ACCOUNT, TAGS
+from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet
 from tests.handlers.alerts.test_status import list_rows
 from tests.handlers.alerts.watched_stack import HISTORY, WatchedStack
@@ -172,6 +172,12 @@ class TestFleetStack:
         shops.run()
         assert "with other findings" in explain(held[0])
 
+    def test_reported_addition_does_not_count_as_drift(self, shops: Shops) -> None:
+        shops.fields["undeclared"] = "report"
+        shops.subscribe("Shop1", destination=f"arn:aws:logs:us-east-1:{ACCOUNT}:destination:own")
+        assert shops.run() == []
+        assert "Not alerted: the template does not declare the value" in explain("Shop1")
+
     def test_missing_subscriber_is_named(self, shops: Shops) -> None:
         shops.account.empty_topics.add("alerts")
         shops.edit("Shop1", VisibilityTimeout=5)
@@ -230,11 +236,6 @@ class TestListedStack:
         stack.lock()
         assert stack.scan() == []
         assert "a deployment of this stack" in explain("Shop")
-
-    def test_reported_addition_does_not_count_as_drift(self, stack: WatchedStack) -> None:
-        stack.live[next(iter(TAGS))] = 1
-        assert stack.scan(undeclared="report") == []
-        assert "Not alerted: the template does not declare the value" in explain("Shop")
 
     def test_failed_publish_is_named(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90
