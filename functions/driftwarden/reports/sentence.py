@@ -62,12 +62,14 @@ def summarize_finding(finding: Finding) -> str:
         return sentence
     if finding.kind is Kind.ADDITION and finding.expected is ABSENT:
         # The child's name is left out, so that one script's additions read the same in every stack.
-        change = Change((finding.path[0], 0), ABSENT, {})
+        change = Change((finding.path[0], 0)[: len(finding.path)], ABSENT, {})
     else:
         change = narrow_change(finding)
     severity, text = finding.severity, _describe_change(change, finding.kind)
     consequence = _format_reason(severity.rule, severity.reason)
-    if severity.rule.startswith("ADD-") and finding.expected is ABSENT:
+    if severity.rule == "ADD-PUBLIC":
+        return f"the resource is open to the internet ({consequence})"
+    if severity.rule == "ADD-CHILD" and finding.expected is ABSENT:
         return consequence
     # The `G-` rules infer their reason from names, so each covers many different settings.
     minimum = SeverityLevel.CRITICAL if severity.rule.startswith("G-") else SeverityLevel.HIGH
@@ -120,7 +122,7 @@ def _format_reason(rule: str, reason: str) -> str:
     if rule in _VAGUE_RULES or clause.startswith("stricter"):
         return ""
     if rule.startswith("ADD-"):
-        clause = clause[:1].lower() + clause[1:].replace(", open to", ", and it is open to")
+        clause = clause[:1].lower() + clause[1:].removesuffix(", open to the internet")
     return escape_controls(_REWORDINGS.get(clause, clause))
 
 

@@ -101,13 +101,26 @@ def test_template_mismatch_is_not_called_a_change() -> None:
     assert summarize_finding(finding) == "DelaySeconds is 60, but the template has 30"
 
 
-def test_addition_says_what_it_does_without_its_name_or_notes() -> None:
-    reason = "An added filter forwards log events; ownership could not be checked"
-    severity = Severity(level=SeverityLevel.HIGH, rule="ADD-CHILD", reason=reason)
-    finding = make_finding(
-        "Logs::LogGroup", "Filters.a", live={"A": 1}, kind=Kind.ADDITION, severity=severity
-    )
-    assert summarize_finding(finding) == "an added filter forwards log events"
+@pytest.mark.parametrize(
+    ("path", "rule", "reason", "sentence"),
+    [
+        ("Filters.a", "ADD-CHILD", "An added filter forwards; a note", "an added filter forwards"),
+        (
+            "Urls.a",
+            "ADD-PUBLIC",
+            "An added URL exposes it, open to the internet",
+            "the resource is open to the internet (an added URL exposes it)",
+        ),
+        ("Filters.a", "A-MEMBER", "data leaves", "data leaves (an entry of Filters was added)"),
+        ("Policy", "P-RES-PUB", "it is public", "it is public (Policy was set)"),
+    ],
+)
+def test_addition_says_what_it_does_without_its_name(
+    path: str, rule: str, reason: str, sentence: str
+) -> None:
+    severity = Severity(level=SeverityLevel.HIGH, rule=rule, reason=reason)
+    finding = make_finding("Logs::LogGroup", path, live={"A": 1}, kind=Kind.ADDITION, severity=severity)
+    assert summarize_finding(finding) == sentence
 
 
 def test_overridden_severity_keeps_the_sentence() -> None:
