@@ -85,6 +85,14 @@ def test_every_format_says_what_happened(stack: WatchedStack) -> None:
     assert (list_rows(column="expected"), list_rows(column="live")[1]) == (["", "30"], "90")
 
 
+def test_stack_page_marks_an_open_port_as_a_warning(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    page = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")][-1]
+    assert "port 22 is open to the internet" in page
+    assert ('<span class="live">+ ' in page, 'class="good"' in page) == (True, False)
+
+
 def test_finding_of_a_partial_scan_links_to_the_page_that_shows_it(stack: WatchedStack) -> None:
     stack.live["Queue"] = 90
     stack.scan(only="Queue")
