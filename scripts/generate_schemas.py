@@ -149,7 +149,9 @@ def extract_limits(node: Json) -> Json:
 
     An enum or pattern that rejects the empty string also gives a minimum length.
     """
-    limits = {word: node[word] for word in BOUNDS if word in node}
+    limits = {word: node[word] for word in BOUNDS if word in node} | extract_field_rules(node)
+    if numbers := [value for value in node.get("enum", ()) if type(value) is int]:
+        limits["enum"] = numbers
     text = node.get("pattern", "")
     pattern = compile_pattern(JAVA_CLASS.sub("x", text))
     if "" not in node.get("enum", [""]) or (pattern and not pattern.search("")):
@@ -158,6 +160,21 @@ def extract_limits(node: Json) -> Json:
         limits["pattern"] = text
     kinds = {str(branch.get("type") or branch.get("$ref")) for branch in list_alternatives(node)} - {"None"}
     return {key: value for key, value in (("limits", limits), ("variants", len(kinds) > 1)) if value}
+
+
+def extract_field_rules(node: Json) -> Json:
+    """Extract which fields of an object need or exclude each other.
+
+    `oneOf` and `anyOf` become lists of the fields that each alternative requires. A `oneOf` whose
+    alternatives differ in more than that is weakened to `anyOf`.
+    """
+    rules = {word: node[word] for word in ("dependentExcluded", "dependentRequired") if word in node}
+    for word, short_form in (("anyOf", "requiredOr"), ("oneOf", "requiredXor")):
+        branches = node.get(word) or [{"required": [name]} for name in node.get(short_form, ())]
+        if branches and all(isinstance(branch, dict) and branch.get("required") for branch in branches):
+            is_exact = all(branch.keys() == {"required"} for branch in branches)
+            rules[word if is_exact else "anyOf"] = [branch["required"] for branch in branches]
+    return rules
 
 
 def compile_pattern(text: str) -> re.Pattern[str] | None:
@@ -275,6 +292,7 @@ def extract_type(schema: Json) -> Json:
         "definitions": {
             name: extract_shape(node) for name, node in (schema.get("definitions") or {}).items()
         },
+        "limits": extract_field_rules(schema),
         "identifier": [".".join(split_pointer(p)) for p in schema.get("primaryIdentifier", ())],
         "transforms": {
             "/".join(split_pointer(path)): expression.split(" $OR ")

@@ -33,6 +33,10 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
         "driftwarden ignore FINDING_ID --withdraw",
     ),
     "init": ("driftwarden init --subscribe ops@example.com",),
+    "keep": (
+        "driftwarden keep Shop --template template.yaml",
+        "driftwarden keep Shop --template template.yaml --only Jobs:VisibilityTimeout --write",
+    ),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "predeploy": (
         "driftwarden predeploy cdk.out",

@@ -10,7 +10,7 @@ from typing import Final
 import click
 
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "Find drift": ("drift", "predeploy"),
+    "Find drift": ("drift", "predeploy", "keep"),
     "Investigate": ("status", "explain", "history"),
     "Use a deployment": ("init", "doctor", "scan", "revert", "ignore", "rules"),
     "Reference and tools": ("permissions", "completion"),
@@ -18,6 +18,7 @@ COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--source", "--stack-region", "--only"),
     "What is deployed": ("--parameters", "--tags", "--change-set"),
+    "Which file to change": ("--template", "--write"),
     "What counts as drift": ("--strict", "--undeclared", "--fail-on", "--ignore-file"),
     "Output": ("--json", "--format", "--output", "--verbose"),
     "Accept or revert": (

@@ -17,6 +17,7 @@ from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_help_examples, completion
 from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup, format_usage_error
+from driftwarden.cli.keep import keep
 from driftwarden.cli.options import (
     account_option,
     connection_options,
@@ -97,7 +98,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, revert, rules, ignore, history, status, completion):
+for command in (init, scan, doctor, predeploy, keep, revert, rules, ignore, history, status, completion):
     program.add_command(command)
 
 

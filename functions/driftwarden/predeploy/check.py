@@ -11,12 +11,12 @@ from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StackState
-from driftwarden.predeploy.adoption import AdoptionChecker
-from driftwarden.predeploy.changes import ResourceChange
+from driftwarden.keep.adoption import AdoptionChecker
+from driftwarden.keep.changes import ResourceChange
+from driftwarden.keep.declarations import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import Deployment
 from driftwarden.predeploy.new_stack import NewStack
-from driftwarden.predeploy.parameters import register_no_echo
 from driftwarden.predeploy.predictions import build_prediction
 from driftwarden.predeploy.report import Prediction, StackPrediction, Verdict
 from driftwarden.predeploy.verdicts import VerdictRules

@@ -19,7 +19,7 @@ from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
 from driftwarden.core.property_paths import get_value, map_leaves
-from driftwarden.predeploy.values import mark_undetermined
+from driftwarden.keep.declarations import mark_undetermined
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.secrets import MASK, LiveResolver

@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.model import Properties, StackRef, StackState
-from driftwarden.predeploy.changes import Action, ResourceChange
+from driftwarden.keep.changes import Action, ResourceChange
 from driftwarden.predeploy.deployed import (
     AccountAccess,
     DeployedStack,

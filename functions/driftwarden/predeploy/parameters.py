@@ -8,13 +8,12 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.keep.declarations import mark_undetermined
 from driftwarden.predeploy.deployed import DeployedStack
-from driftwarden.predeploy.values import mark_undetermined
-from driftwarden.secrets import Redactor
 from driftwarden.state.template.evaluator import Evaluator
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.parser import Template
-from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, SECRET, collapse
+from driftwarden.state.template.unknowns import SECRET, collapse
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,12 +78,3 @@ def _parse_number(text: str) -> Any:
         return float(text) if "." in text else int(text)
     except ValueError:
         return text
-
-
-def register_no_echo(template: Template | None, values: Mapping[str, Any], redactor: Redactor) -> None:
-    """Add the default and the given value of each NoEcho parameter to the redactor."""
-    for name, declaration in template.parameters.items() if template else ():
-        if str(declaration.get("NoEcho")).lower() == "true":
-            for value in (declaration.get("Default"), values.get(name)):
-                if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
-                    redactor.add_no_echo(str(value))

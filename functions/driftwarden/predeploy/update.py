@@ -13,17 +13,18 @@ from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.predeploy.changes import Action, ResourceChange, allows_replacement, requires_replacement
-from driftwarden.predeploy.deployed import DeployedStack
-from driftwarden.predeploy.new_stack import NewStack
-from driftwarden.predeploy.parameters import ParameterValues, register_no_echo
-from driftwarden.predeploy.values import (
+from driftwarden.keep.changes import Action, ResourceChange, allows_replacement, requires_replacement
+from driftwarden.keep.declarations import (
     NEW_VALUE,
     DeclarationComparer,
     list_undetermined,
     mark_undetermined,
+    register_no_echo,
     trace_expression,
 )
+from driftwarden.predeploy.deployed import DeployedStack
+from driftwarden.predeploy.new_stack import NewStack
+from driftwarden.predeploy.parameters import ParameterValues
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.state.template.parser import Template

@@ -15,8 +15,8 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.predeploy.adoption import AdoptionChecker
-from driftwarden.predeploy.changes import Action, ResourceChange
+from driftwarden.keep.adoption import AdoptionChecker
+from driftwarden.keep.changes import Action, ResourceChange
 from driftwarden.predeploy.report import Verdict
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult

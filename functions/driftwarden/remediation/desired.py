@@ -29,8 +29,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
 from driftwarden.core.property_paths import iter_nodes, map_leaves
-from driftwarden.remediation.scalars import parse_scalar
 from driftwarden.remediation.scope import limit_to_paths
+from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.tags import is_aws_managed_tag
 from driftwarden.secrets import MASK, ResolvedBaseline, mask_value

@@ -28,8 +28,8 @@ from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
-from driftwarden.remediation.scalars import parse_scalar
 from driftwarden.remediation.update import is_unset
+from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.hashing import is_hashed

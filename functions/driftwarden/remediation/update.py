@@ -23,13 +23,13 @@ from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.cloud_control import build_patch
 from driftwarden.remediation.desired import format_placeholder_refusal
-from driftwarden.remediation.scalars import convert_scalars
 from driftwarden.remediation.write_errors import (
     RETRYABLE_CODES,
     build_update_error,
     build_validation_error,
     check_failed_entries,
 )
+from driftwarden.resources.scalars import convert_scalars
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path

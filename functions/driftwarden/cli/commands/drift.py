@@ -75,7 +75,7 @@ def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
     for kind in dict.fromkeys(ref.source for ref in refs):
         source = search.open_session(kind)
         settings = loading.result() if loading else build_settings(source)
-        settings = replace(settings, only=_parse_selectors(source, refs[0], only, settings))
+        settings = replace(settings, only=parse_selectors(source, refs[0], only, settings))
         own = [ref for ref in refs if ref.source is kind]
         groups.append(SourceStacks(session=source, refs=own, settings=settings))
     if direction:
@@ -126,7 +126,7 @@ def _requires_control_objects(source: CommandSession, options: Mapping[str, Any]
     return source.store.kind is not SourceKind.CDKD or source.deployments.is_known(options["deployment"])
 
 
-def _parse_selectors(
+def parse_selectors(
     session: CommandSession, ref: StackRef, texts: Sequence[str], settings: ScanSettings
 ) -> ResourceSelector:
     """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`."""

@@ -9,11 +9,11 @@ from typing import Any
 
 from driftwarden.compare.elements import get_property
 from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.validation import ModelValidator
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import escape_pointer_token, get_value, replace_value
-from driftwarden.remediation.cloud_control.validation import ModelValidator
 from driftwarden.remediation.cloud_control.write_only import ModelNotes, WriteOnlyRestorer
 from driftwarden.resources.registry import get_declared_properties, get_update_handler
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema

@@ -64,7 +64,7 @@ class Shape:
         return bool(self.node.get("variants"))
 
     def get_limit(self, keyword: str, default: Any = None) -> Any:
-        """Return the value of `pattern` or of a bound such as `minItems`, or `default`."""
+        """Return the value of a keyword such as `pattern`, `minItems` or `oneOf`, or `default`."""
         return self.node.get("limits", _EMPTY).get(keyword, default)
 
     @property
@@ -152,7 +152,8 @@ class TypeSchema:
         return cls(
             name=name,
             root=Shape(
-                {key: entry.get(key, {}) for key in ("properties", "since")}, entry.get("definitions", {})
+                {key: entry.get(key, {}) for key in ("properties", "since", "limits")},
+                entry.get("definitions", {}),
             ),
             read_only=get_paths("readOnly"),
             write_only=get_paths("writeOnly"),

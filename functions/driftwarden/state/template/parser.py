@@ -20,7 +20,7 @@ _MAX_CHARACTERS: Final = 8_000_000
 _TOO_DEEP: Final = f"The template is nested more than {MAX_DEPTH} levels deep."
 _TOO_LARGE: Final = "The template is too large after its YAML aliases are expanded."
 
-_QUESTION_MARK: Final = "\ufdd0"
+QUESTION_MARK: Final = "\ufdd0"
 """A noncharacter that hides `?` from the YAML parser, which rejects `Name: ? done` (aws-cdk 21886)."""
 
 _INTEGER: Final = re.compile(r"0|-?[1-9][0-9]{0,17}")
@@ -146,7 +146,7 @@ def _parse_text(text: str) -> Any:
 def _parse_lossy_yaml(text: str) -> Any:
     """Treat `?` as text, unless the document needs it as YAML's indicator of an explicit key."""
     try:
-        return _parse_yaml(text.replace("?", _QUESTION_MARK))
+        return _parse_yaml(text.replace("?", QUESTION_MARK))
     except TemplateError:
         if "? " not in text:
             raise
@@ -226,7 +226,7 @@ class _YamlBuilder:
 
 
 def _get_text(event: Any) -> str:
-    return str(event.value).replace(_QUESTION_MARK, "?")
+    return str(event.value).replace(QUESTION_MARK, "?")
 
 
 def _build_error(event: Any, problem: str) -> TemplateError:

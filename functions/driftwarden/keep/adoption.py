@@ -24,7 +24,7 @@ from driftwarden.core.findings import Kind, SuppressionKind
 from driftwarden.core.model import ForeignResource, OtherStacks, Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import has_masked, has_unknown
-from driftwarden.predeploy.changes import ResourceChange
+from driftwarden.keep.changes import ResourceChange
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.code import CODE_HASH, verify_code
 from driftwarden.scan.expected import ExpectedStateBuilder
@@ -88,7 +88,7 @@ class AdoptionChecker:
             return False
         # A template that matches both values, because it says nothing about the edit, does not keep it.
         before = replace_element(new.resource_type, live, path, difference.expected)
-        return not self._differs(new, live, difference) and self._differs(new, before, difference)
+        return not self.differs(new, live, difference) and self.differs(new, before, difference)
 
     def match_other_declaration(self, result: ResourceScanResult, difference: Difference) -> bool | None:
         """Compare an added rule, policy or child with the written resource that declares it.
@@ -113,7 +113,8 @@ class AdoptionChecker:
                 return bool(is_declared)
         return None
 
-    def _differs(self, new: ResourceState, live: Properties, difference: Difference) -> bool:
+    def differs(self, new: ResourceState, live: Properties, difference: Difference) -> bool:
+        """Return whether a scan of `live` against `new` reports anything at the path of a difference."""
         scanner = self._scanner
         builder = ExpectedStateBuilder(
             live=live,

@@ -15,10 +15,11 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_strings
 from driftwarden.core.unknown_values import UNKNOWN_PATTERN, UNKNOWN_PREFIX, format_unknown, has_unknown
-from driftwarden.secrets import MASK
+from driftwarden.secrets import MASK, Redactor
 from driftwarden.state.template.evaluator import Evaluator, is_function, list_variables
 from driftwarden.state.template.functions import to_text
-from driftwarden.state.template.unknowns import UnknownReasons
+from driftwarden.state.template.parser import Template
+from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons
 
 NEW_VALUE: Final = format_unknown("set by the deployment")
 """Stands for a value that will change, such as the ARN of a new or replaced resource."""
@@ -109,3 +110,12 @@ def _iter_inputs(evaluator: Evaluator, node: Any, conditions: set[str]) -> Itera
     if isinstance(node, Mapping | list):
         for child in node.values() if isinstance(node, Mapping) else node:
             yield from _iter_inputs(evaluator, child, conditions)
+
+
+def register_no_echo(template: Template | None, values: Mapping[str, Any], redactor: Redactor) -> None:
+    """Add the default and the given value of each NoEcho parameter to the redactor."""
+    for name, declaration in template.parameters.items() if template else ():
+        if str(declaration.get("NoEcho")).lower() == "true":
+            for value in (declaration.get("Default"), values.get(name)):
+                if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
+                    redactor.add_no_echo(str(value))

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SecretText
-from driftwarden.remediation.scalars import parse_scalar
+from driftwarden.resources.scalars import parse_scalar
 
 
 @pytest.mark.parametrize(

@@ -1,9 +1,10 @@
 """Make a model conform to its registry schema, and find what still violates it.
 
 The bundled schemas come from cfn-lint, which adds limits that Cloud Control does not enforce. A limit is
-therefore not applied where AWS itself returned a value that exceeds it, unless that value is empty. Enums and
-field names are not checked, because AWS extends them between releases and returns values that they lack.
-Alternatives (`oneOf`) are not checked either: a type's `dependencies` keep a revert from combining them.
+therefore not applied where AWS itself returned a value that exceeds it, unless that value is empty. For a
+revert, enums and field names are not checked, because AWS extends them between releases and returns values
+that they lack. Neither are alternatives (`oneOf`): a type's `dependencies` keep a revert from combining them.
+`list_template_violations` checks all of them.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules import WILDCARD
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import is_within
-from driftwarden.remediation.scalars import parse_scalar
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.tags import is_tag_property
@@ -40,6 +42,7 @@ _LIMITS: Final[Mapping[type, tuple[str, str]]] = {
     list: ("minItems", "maxItems"),
     dict: ("minProperties", "maxProperties"),
 }
+_FIELD_RULES: Final = ("dependentExcluded", "dependentRequired")
 _EMPTY_VALUES: Final[tuple[Any, ...]] = (None, "", 0, [], {})
 
 
@@ -98,6 +101,38 @@ class ModelValidator:
                 for keyword in _list_exceeded(value, shape):
                     if not any(keyword in _list_exceeded(other, shape) for other in returned):
                         yield path, f"violates the `{keyword}` of the registry schema"
+
+
+def list_template_violations(schema: TypeSchema, properties: Properties) -> list[str]:
+    """Return every way in which a template's resolved properties violate the schema. No value is quoted."""
+    model = ModelValidator(schema, UpdateHandler(), {}).convert_types(dict(properties))
+    return [
+        f"{'.'.join(path) or 'the resource'} {problem}"
+        for path, shape, value in _iter_nodes(model, schema.root, ())
+        if not (isinstance(value, str) and is_hidden(value))
+        for problem in _iter_template_problems(value, shape)
+    ]
+
+
+def _iter_template_problems(value: Any, shape: Shape) -> Iterator[str]:
+    yield from (f"lacks {name}" for name in _list_missing(value, shape))
+    yield from (f"violates `{keyword}`" for keyword in _list_exceeded(value, shape))
+    choices = shape.enum if isinstance(value, str) else shape.get_limit("enum")
+    if choices and value not in choices:
+        yield "violates `enum`"
+    if not isinstance(value, Mapping):
+        return
+    for name in value:
+        if shape.properties and name not in shape.properties:
+            yield f"has no field {name}"
+        excluded, needed = (shape.get_limit(k, {}).get(name, ()) for k in _FIELD_RULES)
+        yield from (f"has both {name} and {other}" for other in excluded if other in value)
+        yield from (f"has {name} without {other}" for other in needed if other not in value)
+    for keyword in ("anyOf", "oneOf"):
+        alternatives = shape.get_limit(keyword, ())
+        count = sum(value.keys() >= set(names) for names in alternatives)
+        if alternatives and (count == 0 or (count > 1 and keyword == "oneOf")):
+            yield f"needs one of {', '.join(map('+'.join, alternatives))}"
 
 
 def _list_violations(value: Any, shape: Shape) -> list[str]:

@@ -1,0 +1,178 @@
+"""`driftwarden keep`: scan a stack, patch its template and print the result."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import shutil
+import tempfile
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from driftwarden.cli.commands.drift import parse_selectors
+from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
+from driftwarden.cli.commands.session import (
+    CommandSession,
+    apply_selector,
+    load_ignore_rules,
+    warn_about_stack,
+)
+from driftwarden.cli.stack_search import StackSearch
+from driftwarden.core.errors import StateError, UsageError
+from driftwarden.core.exit_codes import get_not_compared_cause
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import ABSENT
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.keep.advice import read_source_lines
+from driftwarden.keep.declarations import register_no_echo
+from driftwarden.keep.report import (
+    KeepReport,
+    KeepResult,
+    Status,
+    advise_program,
+    format_diff,
+    is_generated,
+    patch_template,
+)
+from driftwarden.reports.display import format_location, format_resource
+from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+from driftwarden.state.cloudformation.source import CloudFormationSource
+from driftwarden.state.template.parser import parse_template
+from driftwarden.state.template.resolver import limit_recursion
+
+_REFUSED: Final = 2
+_LABELS: Final = {Status.KEPT: "kept", Status.DECLARED: "already declared", Status.REFUSED: "refused"}
+
+
+def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
+    """Run `keep` with its parsed arguments and options, and return the exit code."""
+    file: Path = options["template"] or Path("cdk.out")
+    text = _read_template(file) if file.is_file() else None
+    if text is not None:
+        register_no_echo(parse_template(text), {}, session.redactor)
+    search = StackSearch(session, options, [options["stack"]])
+    ref = search.select_one(options["stack"])
+    session = search.open_session(ref.source)
+    state = session.store.load(ref)
+    if not state.is_stable:
+        raise StateError(f"A deployment of {ref.name} is running or has failed. Let it finish, or repair it.")
+    settings = add_snapshots(
+        session,
+        ScanSettings(
+            strict=True, undeclared="drift", ignore=load_ignore_rules(session, options["ignore_file"])
+        ),
+        find_reports_bucket(session, options["reports_bucket"], options["deployment"]),
+    )
+    only, _ = apply_selector(parse_selectors(session, ref, options["only"], settings), [state])
+    (scan,) = scan_with_details([state], session.clients, settings=settings, redactor=session.redactor)
+    _check_scan(session, scan, only)
+    lines, diff = {}, ""
+    if is_generated(scan) or not isinstance(session.store, CloudFormationSource):
+        report, lines = advise_program(scan, only), read_source_lines(file if text is None else file.parent)
+    elif text is None:
+        raise UsageError(f"Name the template file of {ref.name} with --template.")
+    else:
+        with limit_recursion():
+            report = patch_template(scan, only, text, session.store.open_loader(ref))
+        if report.text is not None:
+            diff = format_diff(str(file), text, report.text, session.redactor)
+            if options["write"]:
+                _write_template(file, text, report.text)
+    _print_report(session, report, diff, lines, is_written=bool(diff and options["write"]))
+    return _REFUSED if any(item.status is Status.REFUSED for item in report.results) else 0
+
+
+def _check_scan(session: CommandSession, scan: StackScanDetails, only: ResourceSelector) -> None:
+    """A selection that was not compared must not look as if it had been kept."""
+    report = scan.report
+    warn_about_stack(session, report.ref, report.warnings)
+    for resource in report.resources:
+        if get_not_compared_cause(resource) and only.includes(resource.logical_id):
+            session.out.warn(f"{format_resource(resource)} was not fully compared: {resource.reason}")
+    if unmatched := next(only.describe_unmatched(report.findings), None):
+        raise UsageError(f"--only: {unmatched}.")
+
+
+def _read_template(file: Path) -> str:
+    try:
+        return file.read_bytes().decode()  # Text mode would convert the line ends.
+    except UnicodeDecodeError:
+        raise UsageError(f"{file} is not UTF-8 text.") from None
+
+
+def _write_template(file: Path, before: str, after: str) -> None:
+    """Replace the file in one step, so that an interruption cannot leave half a template."""
+    file = file.resolve()
+    if _read_template(file) != before:
+        raise UsageError(f"{file} changed during the scan. Run the command again.")
+    with tempfile.TemporaryDirectory(dir=file.parent) as folder:
+        patched = Path(folder, file.name)
+        patched.write_bytes(after.encode())
+        shutil.copymode(file, patched)
+        patched.replace(file)
+
+
+def _print_report(
+    session: CommandSession, report: KeepReport, diff: str, lines: Mapping[str, str], *, is_written: bool
+) -> None:
+    entries = [_build_entry(item, lines) for item in report.results]
+    if session.out.json:
+        document = {
+            "findings": entries,
+            "parameters": dict(report.parameters),
+            "diff": diff,
+            "written": is_written,
+            "notes": list(report.notes),
+        }
+        session.out.write_document([dumps(document, indent=True) + b"\n"], None)
+        return
+    session.out.write_document([f"{diff}\n".encode()] if diff else [], None)
+    for item, entry in zip(report.results, entries, strict=True):
+        session.out.print_lines(_format_result(item, entry))
+    summary = [] if entries else ["There is no finding to keep."]
+    if report.parameters:
+        summary += [
+            "Pass these parameters to the deployment. A new Default does not change an existing stack."
+        ]
+        summary += (f"  {shlex.quote(f'{name}={value}')}" for name, value in report.parameters.items())
+    summary += report.notes
+    if diff:
+        summary += ["The file was changed." if is_written else "To change the file, add --write."]
+    session.out.print_lines(map(StyledLine, summary))
+
+
+def _build_entry(item: KeepResult, lines: Mapping[str, str]) -> dict[str, Any]:
+    finding, construct = item.finding, item.construct_path
+    details = {
+        "reason": item.reason,
+        "constructPath": construct,
+        "source": lines.get(construct) or lines.get(construct.rpartition("/")[0]),
+        "advice": item.advice,
+        "override": item.override,
+    }
+    return {
+        "id": finding.id,
+        "logicalId": finding.logical_id,
+        "path": format_path(finding.path),
+        "severity": finding.severity.level.value,
+        "status": item.status.value,
+        **{name: text for name, text in details.items() if text},
+        **({} if item.value is ABSENT else {"value": item.value}),
+    }
+
+
+def _format_result(item: KeepResult, entry: Mapping[str, Any]) -> Iterator[StyledLine]:
+    style = "warn" if item.status is Status.REFUSED else "good"
+    yield StyledLine(f"{_LABELS[item.status]}: {format_location(item.finding)} ({item.finding.id})", style)
+    value = "" if item.value is ABSENT else f": {json.dumps(item.value, ensure_ascii=False)}"
+    details = (
+        item.reason,
+        item.construct_path and f"construct: {item.construct_path}",
+        "source" in entry and f"source: {entry['source']}",
+        item.advice and f"to keep it, {item.advice}{value}",
+        item.override and f"or, on its CfnResource: {item.override}",
+    )
+    yield from (StyledLine(f"    {text}") for text in details if text)

@@ -1,0 +1,55 @@
+"""The `keep` command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import click
+
+from driftwarden.cli.help_sections import SectionedCommand
+from driftwarden.cli.options import (
+    connection_options,
+    create_session,
+    deployment_option,
+    ignore_file_option,
+    json_option,
+    reports_option,
+    stack_regions_option,
+)
+from driftwarden.secrets import Redactor
+
+
+@click.command(cls=SectionedCommand)
+@click.argument("stack")
+@click.option(
+    "--template",
+    type=click.Path(exists=True, path_type=Path),
+    metavar="FILE",
+    help="The stack's CloudFormation or SAM template. For a CDK app, its cloud assembly. Default: cdk.out.",
+)
+@click.option("--write", is_flag=True, help="Change the file. Otherwise the diff is only printed.")
+@click.option(
+    "--only",
+    multiple=True,
+    metavar="ID|RESOURCE[:PATH]",
+    help="Keep only this finding, resource or property; may be repeated. A critical finding must be named.",
+)
+@stack_regions_option
+@json_option
+@ignore_file_option
+@reports_option
+@deployment_option
+@connection_options
+@click.pass_obj
+def keep(redactor: Redactor, /, **options: Any) -> int:
+    """Write manual edits into the stack's template.
+
+    Prints a diff that makes the file declare the live values, with read-only access to AWS. For a CDK app, it
+    prints the construct and the value to set.
+
+    Exit status: 0 all selected findings are kept or already declared, 1 an error, 2 a finding is refused.
+    """
+    from driftwarden.cli.commands.keep import run_keep
+
+    return run_keep(create_session(redactor, options, as_json=options["as_json"]), options)

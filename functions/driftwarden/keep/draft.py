@@ -1,0 +1,89 @@
+"""One version of the user's file, resolved with the inputs of the deployed stack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.keep.declarations import trace_expression
+from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.sam import SAM_TRANSFORM, expand_sam
+from driftwarden.state.cloudformation.loader import StackLoader
+from driftwarden.state.template.evaluator import is_function
+from driftwarden.state.template.functions import to_text
+from driftwarden.state.template.parser import parse_template
+from driftwarden.state.template.resolver import TemplateResolver
+
+
+class Draft:
+    """A template's text and the parameters that the deployment must change. Contains secrets.
+
+    Attributes:
+        source: The template as it is written.
+        template: The template after the SAM transform.
+
+    Raises:
+        ConfigurationError: The SAM translator is needed, but not installed.
+        Refusal: The file has another transform.
+        TemplateError: The text is not a valid template.
+    """
+
+    def __init__(self, text: str, parameters: Mapping[str, str], stack: StackLoader) -> None:
+        self.text, self.parameters, self.stack = text, parameters, stack
+        self.source = self.template = parse_template(text)
+        document = self.source.document
+        transforms = document.get("Transform") or []
+        is_sam = transforms in (SAM_TRANSFORM, [SAM_TRANSFORM])
+        if (transforms and not is_sam) or any("Fn::" in key for key in (*document, *document["Resources"])):
+            raise Refusal("The file has a transform other than SAM, which only CloudFormation can expand")
+        defaults = {
+            name: to_text(item["Default"])
+            for name, item in self.source.parameters.items()
+            if isinstance(item.get("Default"), str | int | float)
+        }
+        inputs = replace(stack.inputs, parameters={**defaults, **stack.inputs.parameters, **parameters})
+        if is_sam:
+            self.template = expand_sam(self.source, inputs)
+        self.resolver = TemplateResolver(self.template, inputs, stack)
+        self.evaluator = self.resolver.evaluator
+
+    def resolve(self, deployed: ResourceState) -> ResourceState:
+        """Return a deployed resource as this draft declares it. Raises Refusal if it does not."""
+        declaration = self.template.resources.get(deployed.logical_id, {})
+        condition = declaration.get("Condition")
+        is_created = not isinstance(condition, str) or self.evaluator.evaluate_condition(condition)
+        if declaration.get("Type") != deployed.resource_type or not is_created:
+            raise Refusal("The file does not declare this resource", "Name the template of this stack")
+        record = self.resolver.resolve_resource(deployed.logical_id)
+        return replace(
+            deployed,
+            properties=record.properties,
+            no_echo_leaves=record.no_echo_leaves,
+            no_echo_patterns=record.no_echo_patterns,
+            unknown_values=record.unknown_values,
+            acceptances=(),
+            has_lossy_text=False,
+        )
+
+    def list_changes(self, other: Draft) -> list[Path]:
+        """Return the paths in `template` at which an expression, or anything that it reads, differs."""
+        own, others = self._traces, other._traces
+        return [path for path in own | others if own.get(path) != others.get(path)]
+
+    @cached_property
+    def _traces(self) -> dict[Path, list[Any]]:
+        sections = {"Resources": self.template.resources, "Outputs": self.template.outputs}
+        return {
+            path: trace_expression(self.evaluator, item) for path, item in _iter_expressions(sections, ())
+        }
+
+
+def _iter_expressions(value: Any, path: Path) -> Iterator[tuple[Path, Any]]:
+    if isinstance(value, Mapping) and not is_function(value):
+        for key, item in value.items():
+            yield from _iter_expressions(item, (*path, key))
+    elif value is not None:
+        yield path, {"Condition": value} if path[2:] == ("Condition",) else value

@@ -1,0 +1,90 @@
+"""The findings that are never written into a file, whatever the file says."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from driftwarden.compare.elements import get_property, has_elements
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import ABSENT, SeverityLevel, StackState
+from driftwarden.core.unknown_values import contains_unknown, has_masked
+from driftwarden.keep.refusal import Refusal
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.code import CODE_HASH
+from driftwarden.scan.resource import ResourceScanResult
+
+
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class Candidate:
+    """A finding with its real values. It `is_named` if `--only` names this very finding."""
+
+    result: ResourceScanResult = field(repr=False)
+    difference: Difference
+    finding: Finding
+    is_selected: bool
+    is_named: bool
+
+    @property
+    def is_independent(self) -> bool:
+        """Whether it is a keyed element, such as a tag, a rule or a variable, which can be kept alone."""
+        parent = get_property(self.finding.resource_type, self.difference.path[:-1])
+        return has_elements(parent) or parent.shape.is_map or self.is_outside_properties
+
+    @property
+    def is_outside_properties(self) -> bool:
+        """Whether it is a deletion, an added child or function code."""
+        return self.finding.kind in (Kind.DELETED, Kind.ADDITION) or self.finding.path[0] in (
+            CODE_HASH,
+            "Code",
+        )
+
+
+def build_secret_refusal() -> Refusal:
+    """Return the refusal of a masked value."""
+    step = (
+        "Store it in Secrets Manager, and declare a dynamic reference such as {{resolve:secretsmanager:NAME}}"
+    )
+    return Refusal("The value is masked, because it is or contains a secret", step)
+
+
+def check_stack(state: StackState) -> None:
+    """Raise Refusal if no template of the user's describes the stack."""
+    if tool := find_managing_tool(state.ref):
+        raise Refusal(f"The stack is managed by {tool.name}, which writes its template", tool.advice)
+    if state.is_own:
+        raise Refusal("The stack belongs to Driftwarden", "Change its configuration and deploy it again")
+
+
+def check_candidate(item: Candidate) -> None:
+    """Raise Refusal if a finding must not be kept, in a template or in a program."""
+    finding, difference = item.finding, item.difference
+    if finding.kind is Kind.DELETED:
+        raise Refusal("The resource was deleted", "Remove it and the references to it by hand, or restore it")
+    if finding.kind is Kind.ADDITION:
+        raise Refusal("It is a resource of its own, which already exists", "Declare it, and import it")
+    if item.is_outside_properties:
+        raise Refusal("It is function code", "Copy the live code (`aws lambda get-function`) into the source")
+    if difference.owner_stack:
+        raise Refusal(f"Another stack declares it ({difference.owner_stack})", "Keep it in that stack")
+    is_secret = has_masked([finding.live, *finding.path]) or contains_unknown(difference.live)
+    if is_secret and finding.live is not ABSENT:
+        raise build_secret_refusal()
+    if finding.severity.level is SeverityLevel.CRITICAL and not item.is_named:
+        step = f"Find out who made the change with `driftwarden explain`. To keep it, add --only {finding.id}"
+        raise Refusal("The finding is critical", step)
+    prop = get_property(finding.resource_type, difference.path)
+    if prop.create_only:
+        raise build_replacement_refusal()
+    spec = get_declaration(finding.resource_type)
+    if spec and difference.path[0] in spec.defined_children:
+        raise Refusal("The value comes from the resource's definition document", "Edit that document")
+    if prop.read_only or difference.path[0] not in prop.rules.root.properties:
+        raise Refusal("No property of the resource declares this value", "Accept or revert the change")
+
+
+def build_replacement_refusal() -> Refusal:
+    """Return the refusal of a create-only property."""
+    step = "Retain the resource, remove it from the stack, and import it with the new value"
+    return Refusal("Changing this property in the template would replace the resource", step)

@@ -1,0 +1,169 @@
+"""Follow a changed value through the intrinsic functions to the place that supplies it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Mapping
+from functools import reduce
+from typing import Any, Final
+
+from driftwarden.compare.canonical.document import is_json, try_parse_json
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.property_paths import get_value
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.keep.draft import Draft
+from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text import Edit, TemplateText
+from driftwarden.keep.values import normalize, pair_elements
+from driftwarden.state.template.evaluator import is_function
+from driftwarden.state.template.functions import to_text
+
+_NO_VALUE: Final = {"Ref": "AWS::NoValue"}
+_CONSTRAINTS: Final[Mapping[str, Callable[[str, Any], object]]] = {
+    "AllowedValues": lambda text, allowed: text in normalize(allowed),
+    "AllowedPattern": lambda text, pattern: re.fullmatch(pattern, text),
+    "MinLength": lambda text, limit: len(text) >= int(limit),
+    "MaxLength": lambda text, limit: len(text) <= int(limit),
+    "MinValue": lambda text, limit: float(text) >= float(limit),
+    "MaxValue": lambda text, limit: float(text) <= float(limit),
+}
+
+
+class ExpressionEditor:
+    """Collects the edits of one file. The methods raise Refusal.
+
+    Args:
+        draft: The file.
+        build: Converts a new value to the expression that is written.
+
+    Attributes:
+        edits: In the order in which they must be applied.
+        parameters: The new values of parameters.
+        notes: What the user should know about the edits.
+    """
+
+    def __init__(self, draft: Draft, build: Callable[[Any], Any] = lambda value: value) -> None:
+        self._draft, self._build = draft, build
+        self.edits: list[Edit] = []
+        self.parameters: dict[str, str] = {}
+        self.notes: list[str] = []
+
+    def apply(self, text: str) -> str:
+        """Return the text with the edits."""
+        return reduce(lambda current, edit: TemplateText(current).apply(edit), self.edits, text)
+
+    def change(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT."""
+        if old == new:
+            return
+        match expression:
+            case {"Fn::If": [str(condition), _, _]}:
+                self._change_branch(path, expression["Fn::If"], condition, old, new)
+            case _ if new is ABSENT:
+                self.edits.append(Edit(path, ABSENT))
+            case _ if isinstance(new, list) and old in new:
+                self.edits.append(
+                    Edit(path, [expression if v == old else self._to_expression(v) for v in new])
+                )
+            case _ if is_function(expression) and old is not ABSENT:
+                self._change_function(path, expression, old, new)
+            case Mapping() if isinstance(old, Mapping) and isinstance(new, Mapping):
+                for key in {**new, **old}:  # Additions come first, so that the map is never empty.
+                    self.change((*path, key), *(get_value(side, (key,)) for side in (expression, old, new)))
+            case list() if isinstance(old, list) and isinstance(new, list) and new:
+                self._change_list(path, expression, old, new)
+            case str() if is_json(expression) and isinstance(new, Mapping | list):
+                self._change_document(path, expression, new)
+            case _:
+                is_quoted = isinstance(expression, str) and isinstance(new, int | float)
+                self.edits.append(Edit(path, to_text(new) if is_quoted else self._to_expression(new)))
+
+    def _to_expression(self, value: Any) -> Any:
+        if is_hidden(value):
+            raise Refusal("The new value would contain a secret, a dynamic reference or an unknown value")
+        return self._build(value)
+
+    def _change_branch(self, path: Path, arguments: list[Any], condition: str, old: Any, new: Any) -> None:
+        is_true = self._draft.evaluator.evaluate_condition(condition)
+        if not isinstance(is_true, bool):
+            raise Refusal(f"The value depends on the condition {condition}, whose result is unknown")
+        path, branch = (*path, "Fn::If", 1 if is_true else 2), arguments[1 if is_true else 2]
+        if new is ABSENT and get_value(branch, ("Fn::If",)) is ABSENT:
+            self.edits.append(Edit(path, _NO_VALUE))
+        else:
+            self.change(path, branch, old, new)
+
+    def _change_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        match expression:
+            case {"Ref": str(name)} if name in self._draft.source.parameters:
+                return self._change_parameter(name, new)
+            case {"Fn::FindInMap": [_, _, _]}:
+                entry = (
+                    "Mappings",
+                    *map(str, normalize(self._draft.evaluator.evaluate(expression["Fn::FindInMap"]))),
+                )
+                if (value := get_value(self._draft.source.document, entry)) is ABSENT:
+                    raise Refusal("The value comes from a mapping entry that cannot be determined")
+                editor = ExpressionEditor(self._draft)  # A mapping cannot contain references.
+                editor.change(entry, value, old, new)
+                return self.edits.extend(editor.edits)
+        if is_hidden(old):
+            raise Refusal("The file builds the value from a secret, or from a value that is unknown")
+        is_document = isinstance(try_parse_json(old), Mapping) or (
+            isinstance(old, str) and "\n" in old.strip()
+        )
+        if is_document or "Fn::Base64" in expression:
+            raise Refusal(f"The value is a document that {next(iter(expression))} builds")
+        self.edits.append(Edit(path, written := self._to_expression(new)))
+        if not is_function(written):
+            self.notes.append(f"A literal replaces the {next(iter(expression))} at {format_path(path[1:])}.")
+        return None
+
+    def _change_parameter(self, name: str, new: Any) -> None:
+        declaration = self._draft.source.parameters[name]
+        if "SSM::Parameter::Value" in declaration["Type"]:
+            raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
+        texts = normalize(new) if isinstance(new, list) else [new if isinstance(new, str) else normalize(new)]
+        for keyword, test in _CONSTRAINTS.items():
+            try:
+                is_valid = all(
+                    keyword not in declaration or test(text, declaration[keyword]) for text in texts
+                )
+            except (TypeError, ValueError, re.error):
+                is_valid = False
+            if not is_valid:
+                raise Refusal(
+                    f"The {keyword} of the parameter {name} does not allow the value", "Widen it first"
+                )
+        self.parameters[name] = ",".join(map(str, texts))
+
+    def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:
+        indexes = [
+            n for n, item in enumerate(expressions) if self._draft.evaluator.evaluate(item) is not ABSENT
+        ]
+        if len(indexes) != len(old):
+            raise Refusal("It is unknown which elements of the list the file declares")
+        kept: dict[int, int] = {}
+        for before, after in pair_elements(old, new).items():
+            if after > max(kept, default=-1):  # An element that moves is removed and inserted.
+                kept[after] = indexes[before]
+                self.change((*path, indexes[before]), expressions[indexes[before]], old[before], new[after])
+        # Each step goes from the last element to the first, so that the other indexes stay valid.
+        steps = []
+        for after in (n for n in range(len(new)) if n not in kept):
+            position = min((index for n, index in kept.items() if n > after), default=len(expressions))
+            item = new[after]
+            written = expressions[indexes[old.index(item)]] if item in old else self._to_expression(item)
+            steps.append((position, after, Edit((*path, position), written, inserts=True)))
+        for index in {*indexes} - {*kept.values()}:
+            steps.append((index, len(new), Edit((*path, index), ABSENT)))
+        self.edits += (edit for *_, edit in sorted(steps, key=lambda step: step[:2], reverse=True))
+
+    def _change_document(self, path: Path, text: str, new: Any) -> None:
+        """Edit the JSON inside a string, so that its layout stays."""
+        editor, document = ExpressionEditor(self._draft), try_parse_json(text)
+        editor.change((), document, document, new)
+        is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
+        self.edits.append(Edit(path, editor.apply(text) if is_editable else json.dumps(new)))

@@ -1,0 +1,256 @@
+"""Patch a template so that it declares live values.
+
+For each group of findings, `values.py` computes the new properties, `expressions.py` finds the places that
+supply them, and `text.py` changes the text. The result is resolved again, and used only if it passes the
+checks of this module.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.compare.elements import get_element, iter_differing_elements
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.validation import list_template_violations
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, is_within, iter_leaves, overlaps
+from driftwarden.core.unknown_values import has_masked
+from driftwarden.keep.adoption import AdoptionChecker
+from driftwarden.keep.changes import Action, ResourceChange, allows_replacement, requires_replacement
+from driftwarden.keep.declarations import DeclarationComparer
+from driftwarden.keep.draft import Draft
+from driftwarden.keep.eligibility import Candidate, build_replacement_refusal, build_secret_refusal
+from driftwarden.keep.expressions import ExpressionEditor
+from driftwarden.keep.references import ReferenceBuilder
+from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.sam import SamSource, is_sam
+from driftwarden.keep.values import ValuePlanner, normalize
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.schema import get_schema
+from driftwarden.scan.resource import ResourceScanner
+from driftwarden.secrets import ResolvedBaseline, mask_value
+from driftwarden.state.template.parser import TemplateError
+from driftwarden.state.template.unknowns import fill_unknowns
+
+_MAX_NAMES: Final = 5
+_INDEX_NOTE: Final = "An ordinary update of {name} can fail, because it creates indexes that exist. Use a drift-aware change set."
+
+
+class Patcher:
+    """Builds the patch of one file. Contains secrets.
+
+    Args:
+        draft: The file as it is.
+        scanner: The scanner of its stack.
+        refused: The findings that no patch may contain, with their reasons. Further refusals are added.
+
+    Attributes:
+        draft: The file with all edits that have passed the checks.
+        notes: What the user should know about those edits.
+    """
+
+    def __init__(self, draft: Draft, scanner: ResourceScanner, refused: dict[Candidate, Refusal]) -> None:
+        self.draft = self._original = draft
+        self.notes: list[str] = []
+        self._scanner, self._records = scanner, scanner.state.records
+        unchanged = {name: ResourceChange(action=Action.NONE, record=r) for name, r in self._records.items()}
+        self._adoption = AdoptionChecker(scanner, unchanged, lambda _key: None)
+        self._refused = refused
+        self._pending: list[Candidate] = []
+
+    def is_declared(self, item: Candidate) -> bool:
+        """Return whether the unpatched file has the live value. Raises Refusal if it cannot be patched."""
+        deployed, path = self._records[item.finding.logical_id], item.difference.path
+        record = self._original.resolve(deployed)
+        old, new = (get_element(deployed.resource_type, side.properties, path) for side in (deployed, record))
+        comparer = DeclarationComparer(compares_text=True, original_texts=new)
+        if not any(is_certain for _, is_certain in comparer.iter_changes(normalize(old), normalize(new))):
+            _check_direct(record, item)
+            return False
+        if not self._declares(item, record):
+            raise Refusal("The file has its own, undeployed change of this value", "Choose the value by hand")
+        return True
+
+    def keep(self, items: Sequence[Candidate]) -> None:
+        """Add the findings to `draft`, or else to `refused`."""
+        self._pending = list(items)
+        for group in group_by(items, lambda item: item.finding.logical_id).values():
+            dependent = [item for item in group if not item.is_independent]
+            for other in list(self._refused):
+                if other.is_selected and not other.is_independent and other.result is group[0].result:
+                    self._refuse(dependent, _build_waiting_refusal(other))
+            if len(group) == len(dependent) or len(group) == 1 or self._try(group):
+                for part in (dependent, *([item] for item in group if item.is_independent)):
+                    if refusal := self._try(part):
+                        self._refuse(part, refusal)
+
+    def _refuse(self, items: Sequence[Candidate], refusal: Refusal) -> None:
+        self._refused.update({item: refusal for item in items if item in self._pending})
+        self._pending = [item for item in self._pending if item not in items]
+
+    def _try(self, items: Sequence[Candidate]) -> Refusal | None:
+        """Keep all of the pending findings, or none."""
+        items = [item for item in items if item in self._pending]
+        try:
+            if items:
+                self._patch(items)
+        except TemplateError:
+            return Refusal("The file would not be a valid template with this value")
+        except Refusal as refusal:
+            # A shared parameter, mapping entry or anchor can change if all of its values were edited alike.
+            others = [item for item in self._pending if item not in items]
+            partners = [item for item in others if overlaps(_locate(item), refusal.side_effects)]
+            partners += [
+                item
+                for item in others
+                if item not in partners and not item.is_independent
+                if any(item.result is other.result and not other.is_independent for other in partners)
+            ]
+            return refusal if not partners or self._try([*items, *partners]) else None
+        self._pending = [item for item in self._pending if item not in items]
+        return None
+
+    def _patch(self, items: Sequence[Candidate]) -> None:
+        draft, notes, targets = self.draft, list[str](), {}
+        groups = group_by(items, lambda item: item.finding.logical_id)
+        for name, group in groups.items():
+            record = draft.resolve(self._records[name])
+            planner = ValuePlanner(record, group[0].result.live or {}, self._scanner.context)
+            targets[name] = planner.plan([item.difference for item in group])
+            editor = self._edit(draft, record, targets[name])
+            if editor.parameters and self._scanner.state.ref.root != self._scanner.state.ref:
+                reason = f"The parent stack passes the parameter {', '.join(editor.parameters)}"
+                raise Refusal(reason, "Change it in the parent's template")
+            draft = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
+            notes += editor.notes
+        edited = []
+        for name, group in groups.items():
+            before, after = (version.resolve(self._records[name]) for version in (self.draft, draft))
+            self._check_scope(before, targets[name], group)
+            notes += _check_update(before, targets[name], self._scanner)
+            self._check_values(after, targets[name], group)
+            _check_schema(before, after)
+            changed = iter_differing_elements(before.resource_type, before.properties, targets[name])
+            edited += [("Resources", name, "Properties", *path) for path in changed]
+        self.notes += [*notes, *self._check_other_values(draft, edited)]
+        self.draft = draft
+
+    def _edit(self, draft: Draft, record: ResourceState, target: Properties) -> ExpressionEditor:
+        name, old = record.logical_id, record.properties
+        editor = ExpressionEditor(draft, ReferenceBuilder(draft, self._records, name).build)
+        path: Path = ("Resources", name, "Properties")
+        if is_sam(draft.source, name):
+            source = SamSource(draft.source, name, record.resource_type, draft.evaluator.evaluate)
+            path, old, target = source.path, source.own, source.convert(old, target)
+        editor.change(path, get_value(draft.source.document, path), old or ABSENT, target or ABSENT)
+        return editor
+
+    def _check_scope(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
+        """A whole block or a dependent field must not bring a secret or a refused finding into the file."""
+        kind, result = record.resource_type, items[0].result
+        for other in (item for item in self._refused if item.result is result and item.difference.path):
+            old, new = (
+                get_element(kind, side, other.difference.path) for side in (record.properties, target)
+            )
+            if old != new:
+                raise _build_waiting_refusal(other)
+        baseline = result.resolved_baseline or ResolvedBaseline(values={})
+        for path in iter_differing_elements(kind, record.properties, target):
+            if has_masked(mask_value(path, get_element(kind, target, path), baseline, record)):
+                raise build_secret_refusal()
+
+    def _check_values(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
+        """Check that the patched file resolves to the planned properties, and that they are the live ones."""
+        resolved = normalize(fill_unknowns(record.properties, target))
+        if wrong := list(iter_differing_elements(record.resource_type, resolved, normalize(target))):
+            paths = [("Resources", record.logical_id, "Properties", *path) for path in wrong]
+            if not any(overlaps(item.difference.path, wrong) for item in items):
+                raise _build_sharing_refusal(paths)
+            raise Refusal(f"No edit of the file gives {_format_paths(paths)} exactly the live value")
+        # A stack event supplies unknown values only for a list that has not changed.
+        filled = replace(record, properties=fill_unknowns(record.properties, target))
+        for item in items:
+            if not self._declares(item, filled):
+                raise Refusal(f"A scan would still report {format_path(item.finding.path)} after the patch")
+
+    def _declares(self, item: Candidate, record: ResourceState) -> bool:
+        result, difference = item.result, item.difference
+        if get_element(record.resource_type, record.properties, difference.path) is not ABSENT:
+            return self._adoption.is_declared(result, difference, record)
+        # No comparison can confirm a removal if it does not report the property as an undeclared value.
+        planned = ValuePlanner(record, result.live or {}, self._scanner.context).plan([difference])
+        if get_element(record.resource_type, planned, difference.path) is ABSENT:
+            return not self._adoption.differs(record, result.live or {}, difference)
+        return self._adoption.is_declared(result, difference, record)
+
+    def _check_other_values(self, draft: Draft, edited: Sequence[Path]) -> Iterator[str]:
+        """Refuse if anything else changes, except for what SAM derives from `Tags` and `Tracing`."""
+        changed = [path for path in self.draft.list_changes(draft) if not overlaps(path, edited)]
+        generated = [name for name in draft.template.resources if name not in draft.source.resources]
+        derived = [
+            ("Resources", name, "Properties", effect)
+            for name in generated
+            for cause, effect in (("Tags", "Tags"), ("TracingConfig", "ManagedPolicyArns"))
+            if any(path[3] == cause and name != path[1] and name.startswith(str(path[1])) for path in edited)
+        ]
+        if others := [path for path in changed if not is_within(path, derived)]:
+            raise _build_sharing_refusal(others)
+        if changed:
+            yield f"SAM also updates {_format_paths(changed)}."
+
+
+def _check_direct(record: ResourceState, item: Candidate) -> None:
+    """Refuse a property that the file defines through another one, such as a document in S3."""
+    name, spec = str(item.difference.path[0]), get_declaration(record.resource_type)
+    rules = get_type_rules(record.resource_type)
+    sources = [rules.alternates.get(name), rules.substitutions.get(name)]
+    for expansion in spec.expansions if spec and name not in record.properties else ():
+        sources += expansion.sources if name in expansion.targets else ()
+    if source := next((other for other in sources if other and record.properties.get(other)), None):
+        raise Refusal(f"The file defines the value through {source}", "Edit that property or its document")
+
+
+def _check_update(record: ResourceState, target: Properties, scanner: ResourceScanner) -> Iterator[str]:
+    """Refuse a replacement, and yield the warnings about the update."""
+    old, new = ({*iter_leaves(normalize(side))} for side in (record.properties, target))
+    name, paths = record.logical_id, [path for path, _ in old ^ new]
+    if requires_replacement(record.resource_type, paths, scanner.state.ref.source):
+        raise build_replacement_refusal()
+    if allows_replacement(record.resource_type, paths):
+        yield f"Some changes of this property replace {name}. Review a change set before you deploy."
+    if any(path[0] == "GlobalSecondaryIndexes" and path[-1] == "IndexName" for path in paths):
+        yield _INDEX_NOTE.format(name=name)
+
+
+def _check_schema(before: ResourceState, after: ResourceState) -> None:
+    if schema := get_schema(before.resource_type):
+        old, new = (list_template_violations(schema, record.properties) for record in (before, after))
+        if added := [problem for problem in new if new.count(problem) > old.count(problem)]:
+            raise Refusal(f"The patch would violate the registry schema: {added[0]}")
+
+
+def _locate(item: Candidate) -> Path:
+    return ("Resources", item.finding.logical_id, "Properties", *item.difference.path)
+
+
+def _format_paths(paths: Sequence[Path]) -> str:
+    names = (
+        f"{path[1]}:{format_path(path[3:])}" if path[2:3] == ("Properties",) else format_path(path)
+        for path in paths
+    )
+    return join_names(list(dict.fromkeys(names)), _MAX_NAMES)
+
+
+def _build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
+    reason = f"The parameter, mapping entry, anchor or SAM property also supplies {_format_paths(paths)}"
+    return Refusal(reason, "Give this resource a value of its own, or edit the others alike", paths)
+
+
+def _build_waiting_refusal(other: Candidate) -> Refusal:
+    reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
+    return Refusal(reason, "Settle that finding first, or select an independent one with --only")

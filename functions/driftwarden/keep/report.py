@@ -1,0 +1,228 @@
+"""Keep the selected findings of a scan, and describe the result without secrets."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from enum import StrEnum
+
+from driftwarden.core.findings import Finding, SuppressionKind
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import Path, SourceKind
+from driftwarden.core.property_paths import iter_leaves
+from driftwarden.core.redacted import NO_VALUE, Redacted
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.keep.advice import advise, format_override
+from driftwarden.keep.draft import Draft
+from driftwarden.keep.eligibility import Candidate, check_candidate, check_stack
+from driftwarden.keep.patch import Patcher
+from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.text import TemplateText
+from driftwarden.reports.display import format_location
+from driftwarden.scan.stack import StackScanDetails
+from driftwarden.secrets import MASK, Redactor
+from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.state.cloudformation.loader import StackLoader
+from driftwarden.state.template.parser import parse_template
+
+_MAX_NAMES = 10
+
+
+class Status(StrEnum):
+    """What became of a selected finding."""
+
+    KEPT = "kept"
+    DECLARED = "alreadyDeclared"
+    REFUSED = "refused"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KeepResult:
+    """The result for one finding. `advice`, which introduces `value`, and the rest are for a CDK app."""
+
+    finding: Finding
+    status: Status
+    reason: str = ""
+    advice: str = ""
+    value: Redacted = NO_VALUE
+    construct_path: str = ""
+    override: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KeepReport:
+    """The results of one stack. Only `text`, the patched file or None, can contain secrets."""
+
+    results: Sequence[KeepResult]
+    text: str | None = field(default=None, repr=False)
+    parameters: Mapping[str, str] = field(default_factory=dict)
+    notes: Sequence[str] = ()
+
+
+def is_generated(scan: StackScanDetails) -> bool:
+    """Return whether a CDK app generates the stack's template."""
+    state = scan.scanner.state
+    return state.ref.source is SourceKind.CDKD or any(item.construct_path for item in state.records.values())
+
+
+def advise_program(scan: StackScanDetails, only: ResourceSelector) -> KeepReport:
+    """Refuse every selected finding of a CDK app, with the value to set in the program if that is safe."""
+    items = _list_candidates(scan, only)
+    refused, results = _check_candidates(scan, items), []
+    for item in (item for item in items if item.is_selected):
+        reason = str(refused.get(item, "A program generates the template, and programs are not edited."))
+        result = _build_result(scan, item, Status.REFUSED, reason)
+        if item not in refused:
+            advice, value = advise(item.result, item.difference, item.finding, scan.scanner.resolver.redactor)
+            result = replace(
+                result, advice=advice, value=value, override=format_override(item.finding, value)
+            )
+        results.append(replace(result, construct_path=item.result.record.construct_path))
+    notes = ["Change the program, and check the result with `driftwarden predeploy cdk.out`."]
+    return KeepReport(results=results, notes=notes if any(item.advice for item in results) else ())
+
+
+def patch_template(
+    scan: StackScanDetails, only: ResourceSelector, text: str, stack: StackLoader
+) -> KeepReport:
+    """Write the selected findings into a template's text.
+
+    Args:
+        scan: A strict scan of the whole stack.
+        only: The findings to keep. Empty for all that no ignore rule covers.
+        text: The user's file.
+        stack: The deployed stack.
+
+    Raises:
+        ConfigurationError: The SAM translator is needed, but not installed.
+        TemplateError: The file is not a valid template.
+    """
+    items = _list_candidates(scan, only)
+    selected, refused = [item for item in items if item.is_selected], _check_candidates(scan, items)
+    try:
+        patcher = Patcher(Draft(text, {}, stack), scan.scanner, refused)
+    except Refusal as refusal:
+        return KeepReport(results=[_build_result(scan, i, Status.REFUSED, str(refusal)) for i in selected])
+    declared = []
+    for item in (item for item in items if not item.is_outside_properties):
+        try:
+            if patcher.is_declared(item):
+                declared.append(item)
+                refused.pop(item, None)
+        except Refusal as refusal:
+            refused.setdefault(item, refusal)
+    patcher.keep([item for item in selected if item not in refused and item not in declared])
+    statuses = dict.fromkeys(selected, Status.KEPT) | dict.fromkeys(refused, Status.REFUSED)
+    statuses |= dict.fromkeys(declared, Status.DECLARED)
+    draft, redact = patcher.draft, scan.scanner.resolver.redactor.redact_text
+    notes = [*patcher.notes, *_iter_notes(scan, items, statuses, is_changed=draft.text != text)]
+    return KeepReport(
+        results=[_build_result(scan, item, statuses[item], str(refused.get(item, ""))) for item in selected],
+        text=None if draft.text == text else draft.text,
+        parameters=draft.parameters,
+        notes=[redact(note) for note in dict.fromkeys(notes)],
+    )
+
+
+def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Candidate]:
+    items = []
+    for result in scan.results:
+        name = result.record.logical_id
+        for difference, finding in zip(result.differences, result.findings, strict=True):
+            kind = finding.suppression.kind if finding.suppression else None
+            # `Web:SecurityGroupIngress` names a finding only if the list has no other, which could be an attack.
+            is_named = only.names(name, finding.path) or any(
+                [other for other in result.findings if other.path[: len(path)] == path] == [finding]
+                for path in only.paths.get(name, ())
+            )
+            is_selected = only.covers(name, finding.path) and (is_named or kind is not SuppressionKind.RULE)
+            if kind is not SuppressionKind.OTHER_STACK:
+                items.append(
+                    Candidate(
+                        result=result,
+                        difference=difference,
+                        finding=finding,
+                        is_selected=is_selected,
+                        is_named=is_named,
+                    )
+                )
+    return items
+
+
+def _check_candidates(scan: StackScanDetails, items: Sequence[Candidate]) -> dict[Candidate, Refusal]:
+    refused = {}
+    for item in items:
+        try:
+            check_stack(scan.scanner.state)
+            check_candidate(item)
+        except Refusal as refusal:
+            refused[item] = refusal
+    return refused
+
+
+def _build_result(scan: StackScanDetails, item: Candidate, status: Status, reason: str) -> KeepResult:
+    reason = scan.scanner.resolver.redactor.redact_text(reason)
+    return KeepResult(finding=item.finding, status=status, reason=reason)
+
+
+def _iter_notes(
+    scan: StackScanDetails,
+    items: Sequence[Candidate],
+    statuses: Mapping[Candidate, Status],
+    *,
+    is_changed: bool,
+) -> Iterator[str]:
+    if is_changed:
+        yield "Other stacks that are deployed from this file change too."
+    if not (updated := {item.finding.logical_id for item in items if statuses.get(item) is Status.KEPT}):
+        return
+    left_out = [item.finding for item in items if statuses.get(item, Status.REFUSED) is Status.REFUSED]
+    if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
+        yield f"The deployment may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}."
+    has_foreign = len(items) < len(scan.report.findings)
+    if not (left_out or has_foreign or any(item.cause or item.reason for item in scan.report.resources)):
+        yield (
+            "No edit was left out, so a change set with `--deployment-mode REVERT_DRIFT` can clear the drift "
+            "without modifying the resources. Review it first."
+        )
+
+
+def format_diff(name: str, before: str, after: str, redactor: Redactor) -> str:
+    """Return the unified diff of two templates, with secrets masked and control characters escaped."""
+    old, new = (_mask_template(text, redactor).split("\n") for text in (before, after))
+    old, new = ([f"{line}\n" for line in lines[:-1]] + list(filter(None, lines[-1:])) for lines in (old, new))
+    return "".join(
+        line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+        for line in difflib.unified_diff(old, new, name, name)
+    )
+
+
+def _mask_template(text: str, redactor: Redactor) -> str:
+    template = parse_template(text)
+    masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
+
+    def is_secret(path: Path, value: object) -> bool:
+        if {"Ref", "Fn::GetAtt", "Fn::FindInMap"} & {*path} or path[-2:] == ("Fn::If", 0):
+            return False
+        if path[0] == "Parameters" and path[2:3] in (("Default",), ("AllowedValues",)):
+            if str(template.parameters[str(path[1])].get("NoEcho")).lower() == "true":
+                return True
+            own, kind = path[1:2], ""
+        else:
+            own = tuple(step for step in path[3:] if not str(step).startswith("Fn::"))
+            kind = str(get_nested_value(template.document, (*path[:2], "Type")))
+        return value != get_nested_value(masked, path) or value != mask_credentials(
+            value, own, kind, lambda _: MASK
+        )
+
+    paths = [path for path, value in iter_leaves(template.document) if is_secret(path, value)]
+    lines = TemplateText(text).mask(paths, MASK).split("\n")
+    # Tabs and line ends stay, so that `patch` can apply the diff.
+    return "\n".join(
+        "\t".join(map(escape_controls, redactor.redact_text(line.removesuffix("\r")).split("\t")))
+        + ("\r" if line.endswith("\r") else "")
+        for line in lines
+    )
