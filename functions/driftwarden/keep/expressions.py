@@ -11,7 +11,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.refusal import Refusal
@@ -63,6 +63,9 @@ class ExpressionEditor:
                 self._change_branch(path, expression["Fn::If"], condition, old, new)
             case _ if new is ABSENT:
                 self.edits.append(Edit(path, ABSENT))
+            case Mapping() if isinstance(new, list) and isinstance(old, Mapping) and new:
+                self.edits.append(Edit(path, [expression], "wrap"))
+                self._change_list(path, [expression], [old], new)
             case _ if isinstance(new, list) and old in new:
                 self.edits.append(
                     Edit(path, [expression if v == old else self._to_expression(v) for v in new])
@@ -76,6 +79,8 @@ class ExpressionEditor:
                 self._change_list(path, expression, old, new)
             case str() if is_json(expression) and isinstance(new, Mapping | list):
                 self._change_document(path, expression, new)
+            case _ if any(map(is_function, iter_nodes(expression))) and old is not ABSENT and new != []:
+                raise Refusal("The value has another shape in AWS, so its references would be lost")
             case _:
                 is_quoted = isinstance(expression, str) and isinstance(new, int | float)
                 self.edits.append(Edit(path, to_text(new) if is_quoted else self._to_expression(new)))
@@ -156,9 +161,12 @@ class ExpressionEditor:
             position = min((index for n, index in kept.items() if n > after), default=len(expressions))
             item = new[after]
             written = expressions[indexes[old.index(item)]] if item in old else self._to_expression(item)
-            steps.append((position, after, Edit((*path, position), written, inserts=True)))
+            steps.append((position, after, Edit((*path, position), written, "insert")))
         for index in {*indexes} - {*kept.values()}:
-            steps.append((index, len(new), Edit((*path, index), ABSENT)))
+            if get_value(expressions[index], ("Fn::If",)) is ABSENT:
+                steps.append((index, len(new), Edit((*path, index), ABSENT)))
+            else:
+                self.change((*path, index), expressions[index], old[indexes.index(index)], ABSENT)
         self.edits += (edit for *_, edit in sorted(steps, key=lambda step: step[:2], reverse=True))
 
     def _change_document(self, path: Path, text: str, new: Any) -> None:

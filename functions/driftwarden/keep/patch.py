@@ -7,7 +7,7 @@ checks of this module.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -38,7 +38,9 @@ from driftwarden.state.template.parser import TemplateError
 from driftwarden.state.template.unknowns import fill_unknowns
 
 _MAX_NAMES: Final = 5
-_INDEX_NOTE: Final = "An ordinary update of {name} can fail, because it creates indexes that exist. Use a drift-aware change set."
+_INDEX_NOTE: Final = (
+    "An ordinary update of {name} can fail, because the index exists. Use a drift-aware change set."
+)
 
 
 class Patcher:
@@ -147,7 +149,9 @@ class Patcher:
         if is_sam(draft.source, name):
             source = SamSource(draft.source, name, record.resource_type, draft.evaluator.evaluate)
             path, old, target = source.path, source.own, source.convert(old, target)
-        editor.change(path, get_value(draft.source.document, path), old or ABSENT, target or ABSENT)
+        expression = get_value(draft.source.document, path)
+        is_emptied = old and not target and isinstance(expression, Mapping) and len(expression) == len(old)
+        editor.change(path, expression, old, ABSENT if is_emptied else target)
         return editor
 
     def _check_scope(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
@@ -240,7 +244,7 @@ def _locate(item: Candidate) -> Path:
 
 def _format_paths(paths: Sequence[Path]) -> str:
     names = (
-        f"{path[1]}:{format_path(path[3:])}" if path[2:3] == ("Properties",) else format_path(path)
+        f"{path[1]}:{format_path(path[3:])}" if path[2:3] == ("Properties",) else format_path(path[:2])
         for path in paths
     )
     return join_names(list(dict.fromkeys(names)), _MAX_NAMES)

@@ -133,7 +133,7 @@ def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Can
         name = result.record.logical_id
         for difference, finding in zip(result.differences, result.findings, strict=True):
             kind = finding.suppression.kind if finding.suppression else None
-            # `Web:SecurityGroupIngress` names a finding only if the list has no other, which could be an attack.
+            # `Web:SecurityGroupIngress` names a finding only if it is the only one there.
             is_named = only.names(name, finding.path) or any(
                 [other for other in result.findings if other.path[: len(path)] == path] == [finding]
                 for path in only.paths.get(name, ())

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import reduce
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import yaml
 
@@ -26,8 +26,8 @@ class Edit:
 
     path: Path = field(repr=False)
     value: Any = field(repr=False)
-    inserts: bool = False
-    """Whether the value is a new list element, which goes before the one at `path`."""
+    mode: Literal["set", "insert", "wrap"] = "set"
+    """`insert` adds an element before the one at `path`. With `wrap`, the value is the present one in a list."""
 
 
 @dataclass(slots=True)
@@ -72,7 +72,9 @@ class TemplateText:
         if edit.value is ABSENT and key not in parent.members:
             raise Refusal("The value comes from a YAML merge key")
         value = reduce(lambda inner, name: {name: inner}, reversed(edit.path[depth + 1 :]), edit.value)
-        if key in parent.members and not edit.inserts:
+        if edit.mode == "wrap" and key in parent.members and (wrapped := self._wrap(parent.members[key])):
+            return wrapped
+        if key in parent.members and edit.mode != "insert":
             if value is not ABSENT:
                 return self._replace(parent, key, value)
             if len(parent.members) > 1:
@@ -121,6 +123,12 @@ class TemplateText:
             return self._splice(start, node.end, render.render_inline(value, in_flow=in_flow, quote=quote))
         member = render.render_block_member(key, value, self._get_margin(node.member_start))
         return self._splice(node.member_start, node.end, member)
+
+    def _wrap(self, node: _Node) -> str:
+        """Make a block map a list element by putting a dash into its indentation. Return "" without room."""
+        first = next(iter(node.members.values()), node).member_start
+        has_room = len(self._get_margin(first)) >= len(self._get_margin(node.member_start) + "- ")
+        return self._splice(first - 2, first, "- ") if has_room and first == node.start else ""
 
     def _insert(self, parent: _Node, key: str | int, value: Any) -> str:
         nodes = list(parent.members.values())

@@ -31,9 +31,7 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
 
     For example, a log group without retention is read as `RetentionInDays: 0`, which no template may declare.
     """
-    empty = prop.declaration.empty
-    is_stand_in = empty is not ABSENT and live == empty and prop.get_default() in (ABSENT, empty)
-    if live is None or prop.read_only or (is_stand_in and not prop.shape.required):
+    if live is None or prop.read_only or _is_stand_in(prop, live):
         return ABSENT
     if prop.free or prop.closed or prop.is_document:
         return live
@@ -49,6 +47,14 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
     # An object that is empty in AWS can be a setting, as in a web ACL's `Block: {}`.
     is_unset = value in ("", []) or (value == {} and bool(live or prop.shape.is_map))
     return ABSENT if is_unset and not prop.shape.required else value
+
+
+def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
+    if prop.shape.required or live is ABSENT or live is True:  # A flag that a template omits is usually off.
+        return False
+    if prop.name == "ProvisionedThroughput" and isinstance(live, Mapping):
+        return not any(live.values())  # DynamoDB returns zeros for an on-demand table or index.
+    return bool(live == prop.declaration.empty and prop.get_default() in (ABSENT, live))
 
 
 def normalize(value: Any) -> Any:
@@ -113,7 +119,7 @@ class ValuePlanner:
         self._finder = UndeclaredFinder(self._differ, live)
 
     def plan(self, differences: Sequence[Difference]) -> Properties:
-        """Return all properties with the live values of `differences`, and of the fields that depend on them."""
+        """Return all properties, with the live values of `differences` and of their dependent fields."""
         target = self._declared
         for path in (item.path[:n] for item in differences for n in range(1, len(item.path))):
             target = replace_value(target, path, try_parse_json(get_value(target, path)))
@@ -132,14 +138,16 @@ class ValuePlanner:
         return target
 
     def _locate(self, difference: Difference) -> tuple[Path, Any]:
-        """Return what to set. A field of a block that the file lacks needs the whole block."""
+        """Return what to set. A block that the file or AWS lacks is added or removed as a whole."""
         path, live = difference.path, (difference.unhashed or difference).live
         parent = get_property(self._type, path[:-1])
         if has_elements(parent):
             return path, to_declared_value(parent.element, live) if isinstance(live, Mapping) else live
         for length in range(1, len(path)) if not parent.shape.is_map else ():
-            if get_value(self._declared, path[:length]) is ABSENT:
-                path, live = path[:length], get_value(self._live, path[:length])
+            block = get_value(self._live, path[:length])
+            is_unset = _is_stand_in(get_property(self._type, path[:length]), block)
+            if is_unset or get_value(self._declared, path[:length]) is ABSENT:
+                path, live = path[:length], block
                 break
         prop = get_property(self._type, path)
         if isinstance(live, list):
@@ -151,13 +159,12 @@ class ValuePlanner:
         spec = get_declaration(self._type)
         for rule in spec.dependencies if spec else ():
             on, dependents = ([tuple(text.split(".")) for text in side] for side in (rule.on, rule.paths))
-            is_conflict = rule.value is ABSENT and rule.when(self._live)
             for path in [*on, *dependents] if on and overlaps(changed, [*on, *dependents]) else ():
                 prop, declared = get_property(self._type, path), get_value(wanted, path)
                 read = get_value(self._live, path)
                 if overlaps(path, [changed]) or (read is ABSENT and (prop.never_read_back or prop.is_unread)):
                     continue
-                live = ABSENT if is_conflict and path in dependents else to_declared_value(prop, read)
+                live = to_declared_value(prop, read)
                 is_implied = rule.value is UNKNOWN or live == prop.get_default(self._live, self._live)
                 if not (is_implied if declared is ABSENT else normalize(declared) == normalize(read)):
                     yield path, live
@@ -209,7 +216,7 @@ class ValuePlanner:
 
     def _survives(self, prop: PropertyContext, declared: Any) -> bool:
         """Return whether a declared field stays although the live value lacks it."""
-        if prop.never_read_back or prop.is_unread:
+        if prop.never_read_back or prop.is_unread or prop.is_unknown:
             return True
         return not prop.free and (
             to_declared_value(prop, declared) is ABSENT
