@@ -30,6 +30,7 @@ SUITES: Final = {
     "driftwarden/compare/severity": "unit/compare/severity registry/test_severity_rules",
     "driftwarden/core": "unit/core unit/reports/test_ unit/cli/test_drift unit/cli/test_many_stacks",
     "driftwarden/fleet": "unit/fleet unit/cli/test_doctor handlers/test_report_index",
+    "driftwarden/keep": "unit/keep cloudformation/test_keep cloudformation/test_predeploy",
     "driftwarden/notifications": "unit/notifications handlers/test_account_access handlers/test_next_steps",
     "driftwarden/predeploy": "unit/predeploy cloudformation/test_predeploy handlers/test_predeploy",
     "driftwarden/remediation": "unit/remediation/test_ lifecycle/test_accepts lifecycle/test_re",

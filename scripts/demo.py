@@ -1,4 +1,4 @@
-"""`make demo`: detect, report and revert drift on a local AWS emulator."""
+"""`make demo`: detect, report, revert and keep drift on a local AWS emulator."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import sys
 from typing import Final
 
+from scripts.sample_stack import SampleStack
 from scripts.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS, apply_edits
@@ -43,6 +44,11 @@ def main() -> None:
         progress.print_detail(log := walkthrough.run_cli("history", ORDERS))
         if not all(event in log for event in ("opened", "requested", "approved", "reverted", "ended")):
             raise CheckFailed("The event log lacks a step of the revert.")
+        progress.print_step("Create the stack Sample from a YAML template, and make a hotfix to its queue")
+        sample = SampleStack("Sample", emulator.client)
+        sample.create()
+        sample.edit()
+        walkthrough.keep_edits(sample)
     print(f"\nOpen the report from before the reverts: {(REPORT_DIRECTORY / 'index.html').as_uri()}")
 
 

@@ -32,10 +32,19 @@ class SampleStack:
         Raises:
             DriftwardenError: The stack was not created. The message has the reasons from its events.
         """
+        self._deploy("create", TEMPLATE)
+
+    def update(self, template: Path) -> None:
+        """Deploy another template. Waits and raises like `create`."""
+        self._deploy("update", template)
+
+    def _deploy(self, action: str, template: Path) -> None:
         client = self._get_client("cloudformation")
-        client.create_stack(StackName=self.name, TemplateBody=TEMPLATE.read_text(encoding="utf-8"))
+        getattr(client, f"{action}_stack")(
+            StackName=self.name, TemplateBody=template.read_text(encoding="utf-8")
+        )
         try:
-            client.get_waiter("stack_create_complete").wait(
+            client.get_waiter(f"stack_{action}_complete").wait(
                 StackName=self.name, WaiterConfig={"Delay": 2, "MaxAttempts": 300}
             )
         except WaiterError as error:
@@ -43,7 +52,7 @@ class SampleStack:
             reasons = [
                 event.get("ResourceStatusReason") for event in events if "FAILED" in event["ResourceStatus"]
             ]
-            raise DriftwardenError(f"Stack {self.name} was not created: {reasons or error}") from error
+            raise DriftwardenError(f"Stack {self.name} was not {action}d: {reasons or error}") from error
 
     def edit(self) -> None:
         """Set `EDITED_VALUES` outside CloudFormation."""

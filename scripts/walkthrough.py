@@ -1,11 +1,13 @@
-"""The steps that `make demo` and `make smoke` share: scan, alert, request, approve and resolve."""
+"""The steps that `make demo` and `make smoke` share: scan, alert, request, approve, resolve and keep."""
 
 from __future__ import annotations
 
 import json
 import shlex
+import shutil
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
@@ -19,6 +21,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.notification_text import render_approval_text, render_outcome_text
+from scripts.sample_stack import EDITED_VALUES, TEMPLATE, SampleStack
 
 _CLI: Final = Path(sys.executable).with_name("driftwarden")
 _MESSAGE_TIMEOUT_SECONDS: Final = 600
@@ -176,6 +179,20 @@ class Walkthrough:
         self.progress.print_step(f"Scan {stack} again. On-call is told that the drift has ended")
         self.scan([stack], has_drift=False)
         self._print_alert(stack, "resolved", "closed", paths)
+
+    def keep_edits(self, sample: SampleStack) -> None:
+        """Write the sample stack's edits into a copy of its template, deploy that, and check for drift."""
+        self.progress.print_step(
+            f"Keep the edits of {sample.name}: write them into its template, and deploy it"
+        )
+        with tempfile.TemporaryDirectory() as folder:
+            template = Path(shutil.copy(TEMPLATE, folder))
+            output = self.run_cli("keep", sample.name, "--template", str(template), "--write")
+            self.progress.print_detail(output)
+            if not all(f"+      {name}: {value}" in output for name, value in EDITED_VALUES.items()):
+                raise CheckFailed("The diff lacks an edit.")
+            sample.update(template)
+        self.progress.print_detail(self.run_cli("drift", sample.name))
 
     def _print_alert(self, stack: str, kind: str, section: str, paths: Collection[str]) -> dict[str, Any]:
         def matches(body: dict[str, Any]) -> bool:

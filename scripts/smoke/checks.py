@@ -60,7 +60,7 @@ def require_bootstrap(clients: Clients) -> None:
 
 
 def run_checks(clients: Clients, names: RunNames, target: str, progress: ProgressPrinter) -> None:
-    """Deploy, edit, and check alert, approval, revert and resolution. The caller cleans up.
+    """Deploy, edit, and check alert, approval, revert, resolution and `keep`. The caller cleans up.
 
     Raises:
         CheckFailed: A step did not have the expected result.
@@ -98,6 +98,12 @@ def run_checks(clients: Clients, names: RunNames, target: str, progress: Progres
     walkthrough.approve(plan_id)
     walkthrough.retry(partial(_check_values, sample, deployed_values, "After the revert", progress))
     walkthrough.confirm_resolution(sample.name, EDITED_VALUES)
+
+    progress.print_step("Edit the queue again, and wait for the edits to propagate")
+    sample.edit()
+    time.sleep(propagation_seconds)
+    walkthrough.keep_edits(sample)
+    _check_values(sample, EDITED_VALUES, "After the deployment", progress)
 
 
 def create_inbox(clients: Clients, names: RunNames) -> tuple[str, str]:

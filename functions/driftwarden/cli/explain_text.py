@@ -8,14 +8,15 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.compare.explain import Verdict
-from driftwarden.core.advice import format_cli_command
+from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.findings import Finding, Kind, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Outcome
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.history.model import FindingHistory, TrackedFinding
@@ -129,6 +130,7 @@ def _list_next_steps(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[NextStep]:
     yield from commands.iter_remediation_steps(findings)
+    yield from _offer_keep(details, commands, findings)
     if findings:
         yield NextStep("Deploying the same template does not undo a change")
     if findings and details.scanner and details.scanner.target:
@@ -142,6 +144,23 @@ def _list_next_steps(
             yield NextStep("This resource type is not supported. Check it in the AWS console")
         if resource.outcome is Outcome.CLEAN and not findings:
             yield NextStep(_explain_clean_result(details))
+
+
+def _offer_keep(
+    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
+) -> Iterator[NextStep]:
+    """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
+    ref, accepted = commands.ref, [f for f in details.report.findings if f.suppression and f.suppression.at]
+    finding = next((f for f in (*findings, *accepted) if f.path and f.kind is not Kind.ADDITION), None)
+    if finding is None or finding.severity.is_leaked_key or find_managing_tool(ref):
+        return
+    is_app = ref.source is SourceKind.CDKD or any(item.construct_path for item in details.report.resources)
+    file = () if is_app else ("--template", "template.yaml")
+    stack = ("--stack-region", ref.region, *SOURCE_ADVICE[ref.source].options, *commands.options)
+    yield NextStep(
+        "To see what to set in the CDK app" if is_app else "To write it into your template (prints a diff)",
+        format_cli_command(commands.deployment, "keep", ref.name, *file, "--only", finding.id, *stack),
+    )
 
 
 def _explain_clean_result(details: ResourceDetails) -> str:

@@ -105,7 +105,12 @@ class ModelValidator:
 
 def list_template_violations(schema: TypeSchema, properties: Properties) -> list[str]:
     """Return every way in which a template's resolved properties violate the schema. No value is quoted."""
-    model = ModelValidator(schema, UpdateHandler(), {}).convert_types(dict(properties))
+
+    def convert(path: SchemaPath, shape: Shape, value: Any) -> Any:
+        forms = () if isinstance(value, Mapping | list) or not path else _iter_forms(value, path)
+        return next((form for form in (value, *forms) if _has_type(form, shape)), value)
+
+    model = _transform(properties, schema.root, (), convert)  # CloudFormation converts only scalars.
     return [
         f"{'.'.join(path) or 'the resource'} {problem}"
         for path, shape, value in _iter_nodes(model, schema.root, ())

@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path
+from pathlib import Path as FilePath
 from zipfile import BadZipFile, ZipFile
 
 from botocore.exceptions import BotoCoreError, ClientError
@@ -21,7 +21,7 @@ from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.findings import Kind, SuppressionKind
-from driftwarden.core.model import ForeignResource, OtherStacks, Properties, ResourceState, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks, Path, Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import has_masked, has_unknown
 from driftwarden.keep.changes import ResourceChange
@@ -66,7 +66,7 @@ class AdoptionChecker:
         self,
         scanner: ResourceScanner,
         changes: Mapping[str, ResourceChange],
-        find_asset: Callable[[str], Path | None],
+        find_asset: Callable[[str], FilePath | None],
     ) -> None:
         self._scanner = scanner
         self._find_asset = find_asset
@@ -115,6 +115,10 @@ class AdoptionChecker:
 
     def differs(self, new: ResourceState, live: Properties, difference: Difference) -> bool:
         """Return whether a scan of `live` against `new` reports anything at the path of a difference."""
+        return overlaps(difference.path, self.list_differences(new, live))
+
+    def list_differences(self, new: ResourceState, live: Properties) -> list[Path]:
+        """Return the paths that a scan of `live` against `new` reports."""
         scanner = self._scanner
         builder = ExpectedStateBuilder(
             live=live,
@@ -123,7 +127,7 @@ class AdoptionChecker:
             strict=True,
         )
         found = builder.build(new, builder.resolve(new)).compare(live, self._context)
-        return overlaps(difference.path, (item.path for item in found))
+        return [item.path for item in found]
 
     def _has_live_code(self, result: ResourceScanResult, new: ResourceState) -> bool:
         if new.properties.get("Code") == result.record.properties.get("Code"):
@@ -146,7 +150,7 @@ class AdoptionChecker:
         return download_package(function["Code"]["Location"], function["Configuration"][CODE_HASH])
 
 
-def _has_same_files(package: bytes, directory: Path) -> bool:
+def _has_same_files(package: bytes, directory: FilePath) -> bool:
     """Compare files, because an archive contains timestamps and so has no predictable hash."""
     files = {path.relative_to(directory).as_posix(): path for path in directory.rglob("*") if path.is_file()}
     with ZipFile(io.BytesIO(package)) as archive:

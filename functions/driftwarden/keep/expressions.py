@@ -63,13 +63,8 @@ class ExpressionEditor:
                 self._change_branch(path, expression["Fn::If"], condition, old, new)
             case _ if new is ABSENT:
                 self.edits.append(Edit(path, ABSENT))
-            case Mapping() if isinstance(new, list) and isinstance(old, Mapping) and new:
-                self.edits.append(Edit(path, [expression], "wrap"))
-                self._change_list(path, [expression], [old], new)
-            case _ if isinstance(new, list) and old in new:
-                self.edits.append(
-                    Edit(path, [expression if v == old else self._to_expression(v) for v in new])
-                )
+            case _ if isinstance(new, list) and (isinstance(old, Mapping) or old in new):
+                self._wrap(path, expression, old, new)
             case _ if is_function(expression) and old is not ABSENT:
                 self._change_function(path, expression, old, new)
             case Mapping() if isinstance(old, Mapping) and isinstance(new, Mapping):
@@ -77,13 +72,27 @@ class ExpressionEditor:
                     self.change((*path, key), *(get_value(side, (key,)) for side in (expression, old, new)))
             case list() if isinstance(old, list) and isinstance(new, list) and new:
                 self._change_list(path, expression, old, new)
-            case str() if is_json(expression) and isinstance(new, Mapping | list):
-                self._change_document(path, expression, new)
-            case _ if any(map(is_function, iter_nodes(expression))) and old is not ABSENT and new != []:
-                raise Refusal("The value has another shape in AWS, so its references would be lost")
             case _:
-                is_quoted = isinstance(expression, str) and isinstance(new, int | float)
-                self.edits.append(Edit(path, to_text(new) if is_quoted else self._to_expression(new)))
+                self._replace(path, expression, old, new)
+
+    def _wrap(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
+        """Turn a single value, such as a policy's only statement, into a list."""
+        if isinstance(old, Mapping):
+            self.edits.append(Edit(path, [expression], "wrap"))
+            self._change_list(path, [expression], [old], new)
+        else:
+            self.edits.append(Edit(path, [expression if v == old else self._to_expression(v) for v in new]))
+
+    def _replace(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        if is_json(expression) and isinstance(new, Mapping | list):
+            new = self._change_document(expression, new)
+        elif any(map(is_function, iter_nodes(expression))) and old is not ABSENT and new != []:
+            raise Refusal("The value has another shape in AWS, so its references would be lost")
+        elif isinstance(expression, str) and isinstance(new, int | float):
+            new = to_text(new)
+        else:
+            new = self._to_expression(new)
+        self.edits.append(Edit(path, new))
 
     def _to_expression(self, value: Any) -> Any:
         if is_hidden(value):
@@ -169,9 +178,9 @@ class ExpressionEditor:
                 self.change((*path, index), expressions[index], old[indexes.index(index)], ABSENT)
         self.edits += (edit for *_, edit in sorted(steps, key=lambda step: step[:2], reverse=True))
 
-    def _change_document(self, path: Path, text: str, new: Any) -> None:
+    def _change_document(self, text: str, new: Any) -> str:
         """Edit the JSON inside a string, so that its layout stays."""
         editor, document = ExpressionEditor(self._draft), try_parse_json(text)
         editor.change((), document, document, new)
         is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
-        self.edits.append(Edit(path, editor.apply(text) if is_editable else json.dumps(new)))
+        return editor.apply(text) if is_editable else json.dumps(new)

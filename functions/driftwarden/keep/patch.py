@@ -67,16 +67,24 @@ class Patcher:
 
     def is_declared(self, item: Candidate) -> bool:
         """Return whether the unpatched file has the live value. Raises Refusal if it cannot be patched."""
-        deployed, path = self._records[item.finding.logical_id], item.difference.path
-        record = self._original.resolve(deployed)
-        old, new = (get_element(deployed.resource_type, side.properties, path) for side in (deployed, record))
-        comparer = DeclarationComparer(compares_text=True, original_texts=new)
-        if not any(is_certain for _, is_certain in comparer.iter_changes(normalize(old), normalize(new))):
-            _check_direct(record, item)
-            return False
-        if not self._declares(item, record):
-            raise Refusal("The file has its own, undeployed change of this value", "Choose the value by hand")
-        return True
+        record = self._original.resolve(self._records[item.finding.logical_id])
+        if self._declares(item, record):
+            return True
+        self._check_deployed(record.logical_id, item.difference.path)
+        _check_direct(record, item)
+        return False
+
+    def _check_deployed(self, logical_id: str, path: Path) -> None:
+        deployed = self._records[logical_id]
+        old, new = (
+            normalize(get_element(deployed.resource_type, record.properties, path))
+            for record in (deployed, self._original.resolve(deployed))
+        )
+        changes = DeclarationComparer(compares_text=True, original_texts=new).iter_changes(old, new)
+        if any(is_certain for _, is_certain in changes):
+            raise Refusal(
+                f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand"
+            )
 
     def keep(self, items: Sequence[Candidate]) -> None:
         """Add the findings to `draft`, or else to `refused`."""
@@ -155,7 +163,7 @@ class Patcher:
         return editor
 
     def _check_scope(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
-        """A whole block or a dependent field must not bring a secret or a refused finding into the file."""
+        """A whole block or a dependent field must not bring in what was refused, or undo a change."""
         kind, result = record.resource_type, items[0].result
         for other in (item for item in self._refused if item.result is result and item.difference.path):
             old, new = (
@@ -167,6 +175,7 @@ class Patcher:
         for path in iter_differing_elements(kind, record.properties, target):
             if has_masked(mask_value(path, get_element(kind, target, path), baseline, record)):
                 raise build_secret_refusal()
+            self._check_deployed(record.logical_id, path)
 
     def _check_values(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
         """Check that the patched file resolves to the planned properties, and that they are the live ones."""
@@ -181,6 +190,12 @@ class Patcher:
         for item in items:
             if not self._declares(item, filled):
                 raise Refusal(f"A scan would still report {format_path(item.finding.path)} after the patch")
+        live = items[0].result.live or {}
+        known = self._adoption.list_differences(self.draft.resolve(record), live)
+        if added := [
+            path for path in self._adoption.list_differences(filled, live) if not overlaps(path, known)
+        ]:
+            raise Refusal(f"The patch would make {added[0][0]} differ from AWS in another way")
 
     def _declares(self, item: Candidate, record: ResourceState) -> bool:
         result, difference = item.result, item.difference

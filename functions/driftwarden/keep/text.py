@@ -27,7 +27,7 @@ class Edit:
     path: Path = field(repr=False)
     value: Any = field(repr=False)
     mode: Literal["set", "insert", "wrap"] = "set"
-    """`insert` adds an element before the one at `path`. With `wrap`, the value is the present one in a list."""
+    """`insert` adds an element before the one at `path`. `wrap` puts the present value into a list."""
 
 
 @dataclass(slots=True)
@@ -112,7 +112,7 @@ class TemplateText:
             margin = self._get_margin(node.member_start) if self._starts_line(node.member_start) else None
             return self._splice(start, node.end, render.render_flow_member(None, value, margin))
         if node.style in ("|", ">") and isinstance(value, str) and "\n" in value.strip():
-            margin = self._get_margin(node.end - len(old.splitlines()[-1].lstrip()))
+            margin = self._get_margin(node.end - len(old.partition("\n")[2].lstrip()))
             lines = "".join(f"\n{line and margin}{line}" for line in value.removesuffix("\n").split("\n"))
             return self._splice(start, node.end, ("|" if value.endswith("\n") else "|-") + lines)
         is_inline = render.is_inline(value) or (isinstance(value, list) and all(map(render.is_inline, value)))

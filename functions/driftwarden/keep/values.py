@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import operator
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,6 +21,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceSt
 from driftwarden.core.property_paths import get_value, iter_leaves, map_leaves, overlaps, replace_value
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.state.template.functions import to_text
 
 _MIN_SIMILARITY: Final = 0.5
@@ -33,6 +35,12 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
     """
     if live is None or prop.read_only or _is_stand_in(prop, live):
         return ABSENT
+    if (
+        isinstance(live, Mapping)
+        and prop.shape.json_types == ("string",)
+        and not prop.shape.has_type_variants
+    ):
+        return json.dumps(live)
     if prop.free or prop.closed or prop.is_document:
         return live
     value = live
@@ -126,7 +134,7 @@ class ValuePlanner:
         wanted, paths = target, dict[Path, None]()
         for difference in differences:
             path, value = self._locate(difference)
-            wanted = replace_element(self._type, wanted, path, value)
+            wanted = replace_element(self._type, self._add_initial_elements(wanted, path[:-1]), path, value)
             paths[path[:-1] if has_elements(get_property(self._type, path[:-1])) else path] = None
         for path in list(paths):
             for other, value in self._iter_dependents(path, wanted):
@@ -153,6 +161,19 @@ class ValuePlanner:
         if isinstance(live, list):
             live = self._differ.remove_sibling_values(prop, get_value(self._declared, path), live)
         return path, to_declared_value(prop, live)
+
+    def _add_initial_elements(self, wanted: Properties, path: Path) -> Properties:
+        """Declaring a list ends its default elements, such as a security group's outbound rule."""
+        prop = get_property(self._type, path)
+        if not prop.declaration.element_key or get_value(wanted, path) is not ABSENT:
+            return wanted
+        defaults = list_or_empty(prop.get_default(resource=self._live))
+        initial = [
+            to_declared_value(prop.element, item)
+            for item in list_or_empty(get_value(self._live, path))
+            if any(self._differ.is_equivalent(prop.element, default, item) for default in defaults)
+        ]
+        return replace_value(wanted, path, initial or ABSENT)
 
     def _iter_dependents(self, changed: Path, wanted: Properties) -> Iterator[tuple[Path, Any]]:
         """Yield the other sides of the declared dependencies. A scan may not report them."""

@@ -17,6 +17,7 @@ from driftwarden.cli.commands.session import (
     apply_selector,
     load_ignore_rules,
     warn_about_stack,
+    warn_unmatched_paths,
 )
 from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.errors import StateError, UsageError
@@ -81,7 +82,7 @@ def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
             diff = format_diff(str(file), text, report.text, session.redactor)
             if options["write"]:
                 _write_template(file, text, report.text)
-    _print_report(session, report, diff, lines, is_written=bool(diff and options["write"]))
+    _print_report(session, report, diff, lines, is_written=bool(report.text and options["write"]))
     return _REFUSED if any(item.status is Status.REFUSED for item in report.results) else 0
 
 
@@ -92,8 +93,9 @@ def _check_scan(session: CommandSession, scan: StackScanDetails, only: ResourceS
     for resource in report.resources:
         if get_not_compared_cause(resource) and only.includes(resource.logical_id):
             session.out.warn(f"{format_resource(resource)} was not fully compared: {resource.reason}")
-    if unmatched := next(only.describe_unmatched(report.findings), None):
-        raise UsageError(f"--only: {unmatched}.")
+    warn_unmatched_paths(session, only, [report])
+    if only and not any(only.covers(finding.logical_id, finding.path) for finding in report.findings):
+        raise UsageError("--only selects no finding. `driftwarden drift` lists them.")
 
 
 def _read_template(file: Path) -> str:
@@ -139,7 +141,7 @@ def _print_report(
         ]
         summary += (f"  {shlex.quote(f'{name}={value}')}" for name, value in report.parameters.items())
     summary += report.notes
-    if diff:
+    if report.text:
         summary += ["The file was changed." if is_written else "To change the file, add --write."]
     session.out.print_lines(map(StyledLine, summary))
 

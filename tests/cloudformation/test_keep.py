@@ -1,0 +1,416 @@
+"""`driftwarden keep`, with live values that each test supplies in the form of the readers."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from importlib.util import find_spec
+from pathlib import Path
+from textwrap import indent
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import DeletedResource, LiveResource
+from driftwarden.core.property_paths import replace_value
+from driftwarden.keep.sam import expand_sam
+from driftwarden.state.template.inputs import StackInputs
+from driftwarden.state.template.parser import parse_template
+from driftwarden.state.template.resolver import TemplateResolver
+from tests.cloudformation.conftest import Account
+from tests.support.cli import CliResult
+from tests.support.cloudformation import NESTED, FakeStack
+from tests.support.commands import find_command
+
+FILE = Path("template.yaml")
+SECRET = "maple9Lantern4quay"
+SAM = "Transform: AWS::Serverless-2016-10-31\n"
+WAIT = "Parameters:\n  Wait: {Type: Number, Default: 5, MaxValue: 100}\n"
+ARN = "arn:aws:sqs:us-east-1:123456789012:shop-dead"
+POLICY = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
+SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+needs_sam = pytest.mark.skipif(not find_spec("samtranslator"), reason="needs the extra `sam`")
+
+
+def declare(name: str, kind: str, *lines: str) -> str:
+    properties = "    Properties:\n" + indent("\n".join(lines), " " * 6) + "\n" if lines else ""
+    return f"  {name}:\n    Type: AWS::{kind}\n{properties}"
+
+
+def queue(*lines: str, name: str = "Jobs") -> str:
+    return declare(name, "SQS::Queue", *lines)
+
+
+def function(*lines: str, kind: str = "Lambda") -> str:
+    return declare("Worker", f"{kind}::Function", "Runtime: python3.12", "Handler: app.run", *lines)
+
+
+@dataclass
+class Shop:
+    """A stack that is deployed from `FILE`."""
+
+    account: Account
+    live: dict[str, Any] = field(default_factory=dict)
+
+    def deploy(self, *resources: str, head: str = "", name: str = "Shop") -> FakeStack:
+        FILE.write_text(text := head + "Resources:\n" + "".join(resources))
+        template = parse_template(text)
+        parameters = {key: str(item["Default"]) for key, item in template.parameters.items()}
+        stack_id = "arn:aws:cloudformation:us-east-1:123456789012:stack/Shop/1"
+        if head.startswith(SAM):
+            template = expand_sam(template, StackInputs(stack_id=stack_id, parameters=parameters))
+        rows: dict[str, Any] = {}
+        for key, item in template.resources.items():
+            prefix = "https://sqs.us-east-1.amazonaws.com/123456789012/" if "SQS" in item["Type"] else ""
+            rows[key] = (item["Type"], f"{prefix}shop-{key.lower()}", {})
+        stack = self.account.cfn.deploy(name, rows, parameters=parameters)
+        stack.template = template.document
+        ids = {key: row[1] for key, row in rows.items()}
+        resolver = TemplateResolver(template, StackInputs.from_description(stack.description, ids))
+        self.live = {key: resolver.resolve_resource(key).properties for key in rows}
+        return stack
+
+    def edit(self, logical_id: str, values: dict[str, Any]) -> None:
+        for path, value in values.items():
+            self.live[logical_id] = replace_value(self.live[logical_id], tuple(path.split(".")), value)
+
+    def run(self, *options: str, stack: str = "Shop") -> CliResult:
+        return self.account.run("keep", stack, "--template", str(FILE), *options)
+
+    def keep(self, *options: str, status: int = 0) -> list[str]:
+        """Patch the file, and return the changed lines without their indentation."""
+        result = self.run("--write", "--json", *options)
+        assert result.status == status, result.out + result.err
+        lines = json.loads(result.out)["diff"].splitlines()[2:]
+        return [line[0] + line[1:].strip() for line in lines if line[0] in "+-"]
+
+    def refuse(self, *options: str, stack: str = "Shop") -> str:
+        """Check that nothing is kept, and return the reasons."""
+        before = FILE.read_bytes()
+        result = self.run("--write", "--json", *options, stack=stack)
+        report = json.loads(result.out)
+        assert (result.status, FILE.read_bytes(), report["parameters"]) == (2, before, {})
+        assert SECRET not in result.out + result.err
+        return " ".join(item["reason"] for item in report["findings"])
+
+
+@pytest.fixture
+def shop(account: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shop:
+    shop = Shop(account)
+
+    def read(context: Any) -> Any:
+        live = shop.live.get(context.record.logical_id)
+        return DeletedResource() if live is None else LiveResource(live)
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("driftwarden.scan.resource.run_read", read)
+    monkeypatch.setattr("driftwarden.scan.resource.find_parent_type", lambda _: None)
+    return shop
+
+
+def test_diff_is_printed_and_written_only_on_request(account: Account, tmp_path: Path) -> None:
+    text = f"\ufeffResources:\n{queue('VisibilityTimeout: 30')}".rstrip().replace("\n", "\r\n")
+    (file := tmp_path / FILE).write_bytes(text.encode())
+    file.chmod(0o640)
+    account.deploy_queue()
+    account.set_timeout(90)
+    command = find_command(account.run("explain", "Shop", "Jobs").out, "keep")
+    command[command.index(str(FILE))] = str(file)
+
+    assert "+      VisibilityTimeout: 90\n\\ No newline" in account.run(*command).out
+    assert file.read_bytes().decode() == text
+    assert "Other stacks that are deployed from this file" in account.run(*command, "--write").out
+    assert (file.read_bytes().decode(), file.stat().st_mode & 0o777) == (text.replace("30", "90"), 0o640)
+    assert account.run(*command).out.startswith("already declared: Jobs:VisibilityTimeout")
+
+
+def test_alert_does_not_offer_the_command(account: Account, run_scanner: Callable[..., list[Any]]) -> None:
+    account.deploy_queue()
+    account.set_timeout(90)
+    (alert,) = run_scanner()
+    assert "driftwarden keep" not in json.dumps(alert)
+
+
+@pytest.mark.parametrize(
+    ("head", "value", "lines"),
+    [
+        ("", "'5'", ["-DelaySeconds: '5'", "+DelaySeconds: '9'"]),
+        ("Mappings:\n  M:\n    a:\n      b: 5\n", "!FindInMap [M, a, b]", ["-b: 5", "+b: 9"]),
+        (
+            "Conditions:\n  C: !Equals [a, b]\n",
+            "!If [C, 1, !Ref AWS::NoValue]",
+            ["-DelaySeconds: !If [C, 1, !Ref AWS::NoValue]", "+DelaySeconds: !If [C, 1, 9]"],
+        ),
+    ],
+)
+def test_value_is_changed_where_it_comes_from(shop: Shop, head: str, value: str, lines: list[str]) -> None:
+    shop.deploy(queue(f"DelaySeconds: {value}"), head=head)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    assert shop.keep() == lines
+
+
+def test_shared_parameter_changes_only_if_all_its_values_were_edited_alike(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: !Ref Wait"), queue("DelaySeconds: !Ref Wait", name="Mail"), head=WAIT)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    assert "also supplies Mail:DelaySeconds" in shop.refuse()
+    shop.edit("Mail", {"DelaySeconds": 8})
+    shop.refuse()
+    shop.edit("Mail", {"DelaySeconds": 9})
+    result = shop.run()
+    assert (result.status, "\n  Wait=9\n" in result.out, "@@" in result.out) == (0, True, False)
+
+
+@pytest.mark.parametrize(
+    ("head", "value", "reason"),
+    [
+        (WAIT, 500, "MaxValue"),
+        (WAIT + "Outputs:\n  Delay: {Value: !Sub 'in ${Wait}'}\n", 9, "also supplies Outputs.Delay"),
+    ],
+)
+def test_parameter_is_refused(shop: Shop, head: str, value: int, reason: str) -> None:
+    shop.deploy(queue("DelaySeconds: !Ref Wait"), head=head)
+    shop.edit("Jobs", {"DelaySeconds": value})
+    assert reason in shop.refuse()
+
+
+def test_nested_stack_is_patched_but_its_parameters_belong_to_the_parent(shop: Shop) -> None:
+    child = shop.deploy(queue("DelaySeconds: !Ref Wait", "VisibilityTimeout: 30"), head=WAIT, name="Inner")
+    parent = shop.account.cfn.deploy("Shop", {"Child": (NESTED, child.arn, {"Parameters": {"Wait": 5}})})
+    child.description |= {"ParentId": parent.arn, "RootId": parent.arn}
+    shop.edit("Jobs", {"VisibilityTimeout": 90})
+    assert "+      VisibilityTimeout: 90" in shop.run(stack="Shop~Child").out
+    shop.edit("Jobs", {"VisibilityTimeout": 30, "DelaySeconds": 9})
+    assert "parent stack passes the parameter Wait" in shop.refuse(stack="Shop~Child")
+
+
+def test_shared_anchor_is_refused(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: &delay 5"), queue("DelaySeconds: *delay", name="Mail"))
+    shop.edit("Mail", {"DelaySeconds": 9})
+    assert "also supplies Jobs:DelaySeconds" in shop.refuse()
+
+
+def test_ids_become_references_unless_that_is_circular(shop: Shop) -> None:
+    shop.deploy(function("Role: r"), queue(name="Dead"), queue("Tags: [{Key: a, Value: !Ref Worker}]"))
+    variables = {"DEAD": ARN, "JOBS": ARN.replace("dead", "jobs"), "TEXT": "${a}-us-east-1"}
+    shop.edit("Worker", {"Environment.Variables": variables})
+    assert shop.keep()[2:] == [
+        "+DEAD: !GetAtt Dead.Arn",
+        '+JOBS: !Sub "arn:${AWS::Partition}:sqs:${AWS::Region}:${AWS::AccountId}:shop-jobs"',
+        '+TEXT: !Sub "${!a}-${AWS::Region}"',
+    ]
+
+
+def test_literal_in_place_of_a_reference_is_pointed_out(shop: Shop) -> None:
+    shop.deploy(function("Description: !Ref Jobs"), queue())
+    shop.edit("Worker", {"Description": "other"})
+    assert "A literal replaces the Ref at Worker.Properties.Description." in shop.run().out
+
+
+def test_policy_keeps_its_references_and_its_json_layout(shop: Shop) -> None:
+    statement = '{"Effect": "Allow", "Resource": "*",\n          "Action": ["sqs:ListQueues"]}'
+    shop.deploy(
+        queue(name="Dead"),
+        declare(
+            "Access",
+            "IAM::Role",
+            "Policies:",
+            "  - PolicyName: send",
+            "    PolicyDocument:",
+            "      Statement:",
+            "        Effect: Allow",
+            "        Action: sqs:SendMessage",
+            "        Resource: !Sub ${Dead.Arn}",
+            "  - PolicyName: list",
+            "    PolicyDocument: |",
+            f'      {{"Statement": [{statement}]}}',
+        ),
+    )
+    send, listing = shop.live["Access"]["Policies"]
+    send["PolicyDocument"]["Statement"]["Action"] = ["sqs:GetQueueUrl", "sqs:SendMessage"]
+    listing["PolicyDocument"] = json.loads(listing["PolicyDocument"])
+    listing["PolicyDocument"]["Statement"][0]["Action"].append("sns:ListTopics")
+    assert [line for line in shop.keep() if line[0] == "+"] == [
+        '+Action: ["sqs:SendMessage", "sqs:GetQueueUrl"]',
+        '+"Action": ["sqs:ListQueues", "sns:ListTopics"]}]}',
+    ]
+
+
+def test_stand_in_removes_the_property_and_predeploy_agrees(shop: Shop) -> None:
+    shop.deploy(declare("Audit", "Logs::LogGroup", "RetentionInDays: 14"))
+    shop.edit("Audit", {"RetentionInDays": 0})
+    Path("new.yaml").write_text(FILE.read_text().replace("14", "30"))
+    assert "remove RetentionInDays from the template" in shop.account.run("predeploy", "new.yaml", "Shop").out
+    assert shop.keep() == ["-Properties:", "-RetentionInDays: 14"]
+
+
+def test_on_demand_table_declares_no_capacity(shop: Shop) -> None:
+    units = "ProvisionedThroughput: {ReadCapacityUnits: 5, WriteCapacityUnits: 5}"
+    shop.deploy(declare("Orders", "DynamoDB::Table", units))
+    zeros = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
+    shop.edit("Orders", {"BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": zeros})
+    assert shop.keep() == [f"-{units}", "+BillingMode: PAY_PER_REQUEST"]
+
+
+def test_other_side_of_an_exclusion_is_written_from_the_live_resource(shop: Shop) -> None:
+    shop.deploy(declare("Slow", "CloudWatch::Alarm", "MetricName: Latency", "Statistic: Sum"))
+    shop.edit("Slow", {"Statistic": "", "ExtendedStatistic": "p99"})
+    assert shop.keep("--only", "Slow:Statistic") == ["-Statistic: Sum", "+ExtendedStatistic: p99"]
+
+
+@pytest.mark.parametrize(
+    ("resource", "values", "reason"),
+    [
+        (declare("It", "Logs::LogGroup", "RetentionInDays: 14"), {"RetentionInDays": 15}, "violates `enum`"),
+        (
+            declare("It", "CloudWatch::Alarm", "Statistic: Sum"),
+            {"Statistic": "Average", "ExtendedStatistic": "p9"},
+            "has both",
+        ),
+        (declare("It", "SQS::Queue", "FifoQueue: true"), {"FifoQueue": False}, "would replace"),
+        (
+            declare("It", "SSM::Parameter", 'Value: !Sub "a\\n${AWS::Region}"'),
+            {"Value": "b"},
+            "Fn::Sub builds",
+        ),
+        (
+            declare("It", "Lambda::Function"),
+            {"Environment.Variables.DB_PASSWORD": SECRET},
+            "dynamic reference",
+        ),
+    ],
+)
+def test_unsafe_value_is_refused(shop: Shop, resource: str, values: dict[str, Any], reason: str) -> None:
+    shop.deploy(resource)
+    shop.edit("It", values)
+    assert reason in shop.refuse()
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("5", "7", "undeployed change"),
+        ("Jobs", "Mail", "does not declare"),
+        ("Resources", "Transform: Count\nResources", "transform other than SAM"),
+    ],
+)
+def test_file_that_differs_from_the_stack_is_refused(shop: Shop, old: str, new: str, reason: str) -> None:
+    shop.deploy(queue("DelaySeconds: 5"))
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    FILE.write_text(FILE.read_text().replace(old, new))
+    assert reason in shop.refuse()
+
+
+def test_deletion_and_managed_stack_are_refused(shop: Shop) -> None:
+    shop.deploy(queue())
+    shop.live.clear()
+    assert "was deleted" in shop.refuse()
+    shop.deploy(queue("DelaySeconds: 5"), name="StackSet-Base")
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    assert "managed by CloudFormation StackSets" in shop.refuse(stack="StackSet-Base")
+
+
+def test_critical_finding_cannot_hide_behind_another_one(shop: Shop) -> None:
+    shop.deploy(declare("Web", "EC2::SecurityGroup", "GroupDescription: web"))
+    shop.edit("Web", {"SecurityGroupIngress": [SSH, SSH | {"CidrIp": "10.0.0.0/24"}]})
+    result = shop.run("--only", "Web:SecurityGroupIngress", "--json")
+    report = json.loads(result.out)
+    assert (result.status, "10.0.0.0/24" in report["diff"], "0.0.0.0/0" in report["diff"]) == (2, True, False)
+    assert any("may overwrite" in note for note in report["notes"])
+    assert not any("REVERT_DRIFT" in note for note in report["notes"])
+    (critical,) = [item["id"] for item in report["findings"] if item["status"] == "refused"]
+    assert '+CidrIp: "0.0.0.0/0"' in shop.keep("--only", critical)
+
+
+def test_first_outbound_rule_brings_the_default_rule(shop: Shop) -> None:
+    shop.deploy(declare("Web", "EC2::SecurityGroup", "GroupDescription: web", "VpcId: vpc-1"))
+    rules = [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}, SSH | {"CidrIp": "10.0.0.0/24"}]
+    shop.edit("Web", {"SecurityGroupEgress": rules})
+    shop.keep()
+    assert parse_template(FILE.read_text()).resources["Web"]["Properties"]["SecurityGroupEgress"] == rules
+
+
+def test_dependent_field_keeps_its_undeployed_change(shop: Shop) -> None:
+    shop.deploy(declare("Slow", "CloudWatch::Alarm", "EvaluationPeriods: 3", "DatapointsToAlarm: 1"))
+    shop.edit("Slow", {"EvaluationPeriods": 5})
+    FILE.write_text(FILE.read_text().replace("Alarm: 1", "Alarm: 2"))
+    assert "undeployed change of DatapointsToAlarm" in shop.refuse()
+
+
+def test_context_lines_show_no_mapping_entry_that_supplies_a_password(shop: Shop) -> None:
+    head = f"Mappings:\n  M:\n    a: {{b: 5, c: {SECRET}}}\n"
+    variables = "Environment: {Variables: {DB_PASSWORD: !FindInMap [M, a, c]}}"
+    shop.deploy(function("Timeout: !FindInMap [M, a, b]", variables), head=head)
+    shop.edit("Worker", {"Timeout": 9})
+    assert shop.keep()[1] == "+a: {b: 9, c: ***}"
+
+
+def test_dependent_findings_wait_but_keyed_elements_do_not(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: !Ref Wait", "VisibilityTimeout: 30"), head=WAIT)
+    shop.edit("Jobs", {"DelaySeconds": 500, "VisibilityTimeout": 90, "Tags": [{"Key": "a", "Value": "on"}]})
+    assert shop.keep(status=2) == ["+Tags:", "+- Key: a", '+Value: "on"']
+
+
+def test_context_lines_show_no_secret(shop: Shop) -> None:
+    head = (
+        "Mappings:\n  M: {a: {b: 5}}\nParameters:\n  Partner: {Type: String, NoEcho: true, Default: otter}\n"
+    )
+    variables = ["DB_PASSWORD: >-", f"  {SECRET}", "LEVEL: info", "API_TOKEN: !Sub 'heron${AWS::Region}'"]
+    shop.deploy(
+        function(
+            "Timeout: !FindInMap [M, a, b]", "Environment:", "  Variables:", *(f"    {v}" for v in variables)
+        ),
+        head=head,
+    )
+    shop.edit("Worker", {"Timeout": 9, "Environment.Variables.LEVEL": "debug"})
+    output = shop.run("--write").out
+    assert all(text in output for text in ("Partner", "DB_PASSWORD", "API_TOKEN", "+          LEVEL: debug"))
+    assert not any(text in output for text in (SECRET, "otter", "heron"))
+    assert SECRET in FILE.read_text()
+
+
+def test_cdk_app_gets_advice_and_no_override_for_a_list(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: 5") + "    Metadata: {'aws:cdk:path': Shop/Jobs/Resource}\n")
+    shop.edit("Jobs", {"DelaySeconds": 9, "Tags": [{"Key": "team", "Value": "orders"}]})
+    frames = ["new Queue (/app/node_modules/aws-cdk-lib/queue.js:1:9)", "new Shop (/app/shop.ts:12:5)"]
+    trace = {"/Shop/Jobs/Resource": [{"type": "aws:cdk:creationStack", "data": frames}]}
+    Path("cdk.out").mkdir()
+    Path("cdk.out/Shop.metadata.json").write_text(json.dumps(trace))
+    assert "programs are not edited" in shop.refuse()
+    output = shop.account.run("keep", "Shop").out
+    assert "construct: Shop/Jobs/Resource\n    source: /app/shop.ts:12\n" in output
+    assert 'set Tags.team to: "orders"' in output
+    assert (output.count("Override("), 'addPropertyOverride("DelaySeconds", 9)' in output) == (1, True)
+
+
+@needs_sam
+def test_sam_values_are_set_on_the_owner(shop: Shop) -> None:
+    head = SAM + "Globals:\n  Function:\n    Timeout: 10\n    Environment: {Variables: {A: x, B: x}}\n"
+    event = "Events:\n  Tick:\n    Type: Schedule\n    Properties:\n      Schedule: rate(1 day)"
+    shop.deploy(function("CodeUri: src/", event, kind="Serverless"), head=head)
+    shop.edit("Worker", {"Timeout": 60, "Environment.Variables.A": "z", "TracingConfig.Mode": "Active"})
+    shop.edit("WorkerTick", {"ScheduleExpression": "rate(2 days)"})
+    shop.live["WorkerRole"]["ManagedPolicyArns"].append(POLICY)
+    assert set(shop.keep()) == {
+        *("+Timeout: 60", "+Environment:", "+Variables:", "+A: z", "+Tracing: Active"),
+        *("-Schedule: rate(1 day)", '+Schedule: "rate(2 days)"', "+Policies:", f"+- {POLICY}"),
+    }
+
+
+@needs_sam
+def test_sam_policy_template_is_refused(shop: Shop) -> None:
+    policies = "Policies: [{SQSPollerPolicy: {QueueName: jobs}}]"
+    shop.deploy(function("CodeUri: src/", policies, kind="Serverless"), head=SAM)
+    shop.live["WorkerRole"]["Policies"][0]["PolicyDocument"]["Statement"][0]["Action"].append(
+        "sqs:ListQueues"
+    )
+    assert "SAM policy template" in shop.refuse()
+
+
+def test_missing_translator_names_the_extra(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.deploy(queue())
+    FILE.write_text(SAM + FILE.read_text())
+    monkeypatch.setitem(sys.modules, "samtranslator.parser.parser", None)
+    result = shop.run()
+    assert (result.status, "pip install 'driftwarden[sam]'" in result.err) == (1, True)
