@@ -168,7 +168,7 @@ def extract_field_rules(node: Json) -> Json:
     `oneOf` and `anyOf` become lists of the fields that each alternative requires. A `oneOf` whose
     alternatives differ in more than that is weakened to `anyOf`.
     """
-    rules = {word: node[word] for word in ("dependentExcluded", "dependentRequired") if word in node}
+    rules: Json = {word: node[word] for word in ("dependentExcluded", "dependentRequired") if word in node}
     for word, short_form in (("anyOf", "requiredOr"), ("oneOf", "requiredXor")):
         branches = node.get(word) or [{"required": [name]} for name in node.get(short_form, ())]
         if branches and all(isinstance(branch, dict) and branch.get("required") for branch in branches):

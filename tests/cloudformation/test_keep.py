@@ -208,6 +208,12 @@ def test_literal_in_place_of_a_reference_is_pointed_out(shop: Shop) -> None:
     assert "A literal replaces the Ref at Worker.Properties.Description." in shop.run().out
 
 
+def test_literal_id_is_pointed_out(shop: Shop) -> None:
+    shop.deploy(function("Description: a"))
+    shop.edit("Worker", {"Description": "shop-worker"})
+    assert "The id of Worker is a literal" in shop.run().out
+
+
 def test_policy_keeps_its_references_and_its_json_layout(shop: Shop) -> None:
     statement = '{"Effect": "Allow", "Resource": "*",\n          "Action": ["sqs:ListQueues"]}'
     shop.deploy(
@@ -323,12 +329,16 @@ def test_critical_finding_cannot_hide_behind_another_one(shop: Shop) -> None:
     assert '+CidrIp: "0.0.0.0/0"' in shop.keep("--only", critical)
 
 
-def test_first_outbound_rule_brings_the_default_rule(shop: Shop) -> None:
+def test_first_outbound_rule_is_refused_because_it_would_end_the_default_rule(shop: Shop) -> None:
     shop.deploy(declare("Web", "EC2::SecurityGroup", "GroupDescription: web", "VpcId: vpc-1"))
-    rules = [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}, SSH | {"CidrIp": "10.0.0.0/24"}]
-    shop.edit("Web", {"SecurityGroupEgress": rules})
-    shop.keep()
-    assert parse_template(FILE.read_text()).resources["Web"]["Properties"]["SecurityGroupEgress"] == rules
+    shop.edit("Web", {"SecurityGroupEgress": [SSH | {"CidrIp": "10.0.0.0/24"}]})
+    assert "removes its default elements" in shop.refuse()
+
+
+def test_switch_that_only_the_api_has_is_left_out(shop: Shop) -> None:
+    shop.deploy(declare("Orders", "DynamoDB::Table", "BillingMode: PAY_PER_REQUEST"))
+    shop.edit("Orders", {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}})
+    assert shop.keep() == ["+StreamSpecification:", "+StreamViewType: KEYS_ONLY"]
 
 
 def test_dependent_field_keeps_its_undeployed_change(shop: Shop) -> None:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from driftwarden.compare.elements import get_property, has_elements, has_pairs, is_list_element
 from driftwarden.core.difference import Difference
@@ -22,8 +23,8 @@ from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets import MASK, Redactor
 
-_FRAME = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")
-_LIBRARY = re.compile(r"node_modules|aws-cdk-lib|site-packages|jsii|node:")
+_FRAME: Final = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")
+_LIBRARY: Final = re.compile(r"node_modules|aws-cdk-lib|site-packages|jsii|node:")
 
 
 def advise(

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.elements import get_element, iter_differing_elements
+from driftwarden.compare.elements import get_element, get_property, iter_differing_elements
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.validation import list_template_violations
 from driftwarden.core.formatting.names import join_names
@@ -152,7 +152,8 @@ class Patcher:
 
     def _edit(self, draft: Draft, record: ResourceState, target: Properties) -> ExpressionEditor:
         name, old = record.logical_id, record.properties
-        editor = ExpressionEditor(draft, ReferenceBuilder(draft, self._records, name).build)
+        references = ReferenceBuilder(draft, self._records, name)
+        editor = ExpressionEditor(draft, references.build)
         path: Path = ("Resources", name, "Properties")
         if is_sam(draft.source, name):
             source = SamSource(draft.source, name, record.resource_type, draft.evaluator.evaluate)
@@ -160,6 +161,7 @@ class Patcher:
         expression = get_value(draft.source.document, path)
         is_emptied = old and not target and isinstance(expression, Mapping) and len(expression) == len(old)
         editor.change(path, expression, old, ABSENT if is_emptied else target)
+        editor.notes += references.notes
         return editor
 
     def _check_scope(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
@@ -224,9 +226,16 @@ class Patcher:
 
 
 def _check_direct(record: ResourceState, item: Candidate) -> None:
-    """Refuse a property that the file defines through another one, such as a document in S3."""
+    """Refuse a property whose value comes from AWS or from another property, such as a document in S3."""
     name, spec = str(item.difference.path[0]), get_declaration(record.resource_type)
-    rules = get_type_rules(record.resource_type)
+    rules, prop = get_type_rules(record.resource_type), get_property(record.resource_type, (name,))
+    if (
+        prop.declaration.element_key
+        and name not in record.properties
+        and prop.get_default(resource={}) not in (ABSENT, [])
+    ):
+        # For example, the reader omits a security group's default outbound rule while no rule is declared.
+        raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
     sources = [rules.alternates.get(name), rules.substitutions.get(name)]
     for expansion in spec.expansions if spec and name not in record.properties else ():
         sources += expansion.sources if name in expansion.targets else ()

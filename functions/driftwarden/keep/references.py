@@ -20,9 +20,11 @@ class ReferenceBuilder:
 
     def __init__(self, draft: Draft, records: Mapping[str, ResourceState], logical_id: str) -> None:
         pseudo = draft.stack.inputs.pseudo_parameters
+        self.notes: list[str] = []
         self._partition = pseudo["AWS::Partition"]
         self._names: dict[str, str] = {pseudo[name]: name for name in ("AWS::AccountId", "AWS::Region")}
         resources, dependents = draft.template.resources, _list_dependents(draft, logical_id)
+        self._circular = {name: records[name].source_id for name in sorted(dependents & records.keys())}
         conditions = (None, resources[logical_id].get("Condition"))
         # A policy can have the id of the resource that it is attached to.
         for name in sorted(records, key=lambda name: records[name].resource_type.endswith("Policy")):
@@ -50,6 +52,9 @@ class ReferenceBuilder:
         return map_leaves(value, lambda leaf: self._build_text(leaf) if isinstance(leaf, str) else leaf)
 
     def _build_text(self, text: str) -> Any:
+        for other, source_id in self._circular.items():
+            if source_id in text and _DISTINCTIVE.fullmatch(source_id) and text not in self._names:
+                self.notes.append(f"The id of {other} is a literal, because a reference would be circular.")
         if name := self._names.get(text):
             return {"Fn::GetAtt": name.split(".", 1)} if "." in name else {"Ref": name}
         text_with_names, count = self._pattern.subn(

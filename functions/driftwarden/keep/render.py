@@ -39,8 +39,9 @@ class Renderer:
         if isinstance(value, Mapping):
             name, argument = next(iter(value.items()), ("", None))
             if self._has_short_form and is_function(value) and not is_function(argument):
-                is_dotted = name == "Fn::GetAtt" and all(isinstance(part, str) for part in argument)
-                argument = ".".join(argument) if is_dotted and isinstance(argument, list) else argument
+                match value:
+                    case {"Fn::GetAtt": [str(resource), str(attribute)]}:
+                        argument = f"{resource}.{attribute}"
                 return f"!{name.removeprefix('Fn::')} {self.render_inline(argument, in_flow=in_flow)}"
             return "{" + ", ".join(self.render_flow_member(*item) for item in value.items()) + "}"
         if isinstance(value, list):

@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from typing import Final
 
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
@@ -28,7 +29,7 @@ from driftwarden.secrets.mask import get_nested_value
 from driftwarden.state.cloudformation.loader import StackLoader
 from driftwarden.state.template.parser import parse_template
 
-_MAX_NAMES = 10
+_MAX_NAMES: Final = 10
 
 
 class Status(StrEnum):
@@ -214,9 +215,8 @@ def _mask_template(text: str, redactor: Redactor) -> str:
         else:
             own = tuple(step for step in path[3:] if not str(step).startswith("Fn::"))
             kind = str(get_nested_value(template.document, (*path[:2], "Type")))
-        return value != get_nested_value(masked, path) or value != mask_credentials(
-            value, own, kind, lambda _: MASK
-        )
+        forms = get_nested_value(masked, path), mask_credentials(value, own, kind, lambda _: MASK)
+        return any(form != value for form in forms)
 
     paths = [path for path, value in iter_leaves(template.document) if is_secret(path, value)]
     lines = TemplateText(text).mask(paths, MASK).split("\n")

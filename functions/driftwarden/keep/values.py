@@ -21,7 +21,6 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceSt
 from driftwarden.core.property_paths import get_value, iter_leaves, map_leaves, overlaps, replace_value
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.state.template.functions import to_text
 
 _MIN_SIMILARITY: Final = 0.5
@@ -45,8 +44,11 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
         return live
     value = live
     if isinstance(live, Mapping):
+        # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
+        switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown]
         fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
-        value = {key: item for key, item in fields.items() if item is not ABSENT}
+        value = {key: item for key, item in fields.items() if item is not ABSENT and key not in switches}
+        value = value if all(live[key] for key in switches) else {}
     elif isinstance(live, list):
         items = (
             to_declared_value(prop.element, item) if isinstance(item, Mapping) else item for item in live
@@ -134,7 +136,7 @@ class ValuePlanner:
         wanted, paths = target, dict[Path, None]()
         for difference in differences:
             path, value = self._locate(difference)
-            wanted = replace_element(self._type, self._add_initial_elements(wanted, path[:-1]), path, value)
+            wanted = replace_element(self._type, wanted, path, value)
             paths[path[:-1] if has_elements(get_property(self._type, path[:-1])) else path] = None
         for path in list(paths):
             for other, value in self._iter_dependents(path, wanted):
@@ -161,19 +163,6 @@ class ValuePlanner:
         if isinstance(live, list):
             live = self._differ.remove_sibling_values(prop, get_value(self._declared, path), live)
         return path, to_declared_value(prop, live)
-
-    def _add_initial_elements(self, wanted: Properties, path: Path) -> Properties:
-        """Declaring a list ends its default elements, such as a security group's outbound rule."""
-        prop = get_property(self._type, path)
-        if not prop.declaration.element_key or get_value(wanted, path) is not ABSENT:
-            return wanted
-        defaults = list_or_empty(prop.get_default(resource=self._live))
-        initial = [
-            to_declared_value(prop.element, item)
-            for item in list_or_empty(get_value(self._live, path))
-            if any(self._differ.is_equivalent(prop.element, default, item) for default in defaults)
-        ]
-        return replace_value(wanted, path, initial or ABSENT)
 
     def _iter_dependents(self, changed: Path, wanted: Properties) -> Iterator[tuple[Path, Any]]:
         """Yield the other sides of the declared dependencies. A scan may not report them."""

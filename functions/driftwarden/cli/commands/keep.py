@@ -22,7 +22,7 @@ from driftwarden.cli.commands.session import (
 from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT
@@ -167,7 +167,7 @@ def _build_entry(item: KeepResult, lines: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _format_result(item: KeepResult, entry: Mapping[str, Any]) -> Iterator[StyledLine]:
-    style = "warn" if item.status is Status.REFUSED else "good"
+    style: Style = "warn" if item.status is Status.REFUSED else "good"
     yield StyledLine(f"{_LABELS[item.status]}: {format_location(item.finding)} ({item.finding.id})", style)
     value = "" if item.value is ABSENT else f": {json.dumps(item.value, ensure_ascii=False)}"
     details = (
