@@ -35,7 +35,7 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "init": ("driftwarden init --subscribe ops@example.com",),
     "keep": (
         "driftwarden keep Shop --template template.yaml",
-        "driftwarden keep Shop --template template.yaml --only Jobs:VisibilityTimeout --write",
+        "driftwarden keep Shop --template template.yaml --only FINDING_ID --write",
     ),
     "permissions": ("driftwarden permissions Shop --revert > policy.json",),
     "predeploy": (

@@ -24,7 +24,7 @@ from driftwarden.secrets import Redactor
 @click.argument("stack")
 @click.option(
     "--template",
-    type=click.Path(exists=True, path_type=Path),
+    type=click.Path(path_type=Path),
     metavar="FILE",
     help="The stack's CloudFormation or SAM template. For a CDK app, its cloud assembly. Default: cdk.out.",
 )

@@ -51,6 +51,8 @@ _LABELS: Final = {Status.KEPT: "kept", Status.DECLARED: "already declared", Stat
 def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
     """Run `keep` with its parsed arguments and options, and return the exit code."""
     file: Path = options["template"] or Path("cdk.out")
+    if options["template"] and not file.exists():
+        raise UsageError(f"--template: {file} does not exist.")
     text = _read_template(file) if file.is_file() else None
     if text is not None:
         register_no_echo(parse_template(text), {}, session.redactor)
