@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from functools import lru_cache
 from typing import Any, Final
 
 from driftwarden.compare.severity.leaf_changes import LeafChange
@@ -188,7 +187,6 @@ class _Names:
     is_switch: bool
 
     @classmethod
-    @lru_cache(maxsize=4096)
     def from_path(cls, path: Path) -> _Names:
         segments = [str(segment) for segment in path if segment != "*"]
         is_switch = False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from functools import cached_property, lru_cache
+from functools import cached_property
 from typing import Final
 
 from driftwarden.compare.severity.triggers import Trigger
@@ -60,7 +60,6 @@ class BuiltinRule:
         return any(_matches_path(pattern, path) for pattern in self._patterns)
 
 
-@lru_cache(maxsize=4096)
 def matches_types(resource_type: str, patterns: str) -> bool:
     """Return whether a type matches one of the space-separated glob patterns, which omit `AWS::`."""
     name = resource_type.removeprefix("AWS::")

@@ -163,13 +163,13 @@ def _is_safer_text(leaf: LeafChange) -> bool:
 
 def _only_removes_credentials(leaf: LeafChange) -> bool:
     """Match a script, plain or in Base64, that differs only by the credentials that it no longer assigns."""
-    if not _SCRIPT.search(to_snake_case(map(str, leaf.path))):
-        return False
     before, after = to_text(leaf.before), to_text(leaf.after)
     with suppress(ValueError):
         before, after = (b64decode(text, validate=True).decode() for text in (before, after))
     rest, count = _CREDENTIAL_LINE.subn("", before)
-    return count > 0 and rest.strip() == after.strip()
+    return bool(
+        count and rest.strip() == after.strip() and _SCRIPT.search(to_snake_case(map(str, leaf.path)))
+    )
 
 
 def _refers_to_secret(leaf: LeafChange) -> bool:

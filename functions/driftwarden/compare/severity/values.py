@@ -14,8 +14,6 @@ _ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active",
 _MIN_PREFIX_LENGTHS: Final = {4: 8, 6: 32}
 """By IP version. Wider ranges count as public (Amazon S3 User Guide, "The meaning of public")."""
 _UNIQUE_LOCAL_PREFIXES: Final = ("fc", "fd")
-_DURATION: Final = re.compile(r"PT(?:(\d+)H)?(?:(\d+)M)?")
-_ADDRESS_START: Final = re.compile(r"[0-9a-fA-F]*[.:]")
 
 
 def is_enabled(value: Any) -> bool:
@@ -40,7 +38,7 @@ def to_text(value: Any) -> str:
 
 def parse_number(value: Any) -> float | None:
     """Convert a number, a numeric string or a duration such as `PT1H30M` (to minutes). Otherwise None."""
-    if isinstance(value, str) and (match := _DURATION.fullmatch(value)):
+    if isinstance(value, str) and (match := re.fullmatch(r"PT(?:(\d+)H)?(?:(\d+)M)?", value)):
         return 60 * float(match[1] or 0) + float(match[2] or 0)
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
@@ -70,10 +68,7 @@ def is_narrower(before: Any, after: Any) -> bool:
 
 
 def _parse_network(value: Any) -> IPv4Network | IPv6Network | None:
-    # `ip_network` is slow to reject other text, which most values are.
-    if not (isinstance(value, str) and _ADDRESS_START.match(value)):
-        return None
     try:
-        return ip_network(value, strict=False)
+        return ip_network(value, strict=False) if isinstance(value, str) else None
     except ValueError:
         return None
