@@ -119,6 +119,7 @@ class ResourceState:
 
     Attributes:
         physical_id: The id in the form that the type's reader expects.
+        withdrawn: Former acceptances. A snapshot that has adopted their values must restore the earlier ones.
         source_id: The id that CloudFormation reports. Empty for cdkd.
         id_error: Why the resource cannot be located. It is then neither read nor written.
         id_verified: Whether the form of the id is certain, so that "not found" means deleted.
@@ -151,6 +152,7 @@ class ResourceState:
     no_echo_leaves: tuple[Path, ...] = ()
     dependencies: tuple[str, ...] = ()
     acceptances: tuple[Acceptance, ...] = ()
+    withdrawn: tuple[Acceptance, ...] = field(default=(), repr=False)
     template_paths: tuple[Path, ...] = ()
     unknown_values: tuple[UnknownValue, ...] = ()
     source_id: str = field(default="", repr=False)

@@ -44,7 +44,6 @@ from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.state_policy import check_state_write
 from driftwarden.state import LockOperation
-from driftwarden.state.schema import check_version_writable
 from driftwarden.state.source import StackSource
 
 _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
@@ -124,12 +123,7 @@ def plan_accept(stack_scan: StackScanDetails, *, reason: str = "", expires: str 
 
     Returns:
         The input of `accept`. It contains unmasked live values, so never store it.
-
-    Raises:
-        StateError: The state would be written, but is read-only.
     """
-    if not expires:
-        check_version_writable(stack_scan.scanner.state)
     planned = (_plan_acceptance(result, stack_scan, expires) for result in stack_scan.results)
     acceptances = [resource for resource in planned if resource.edits or resource.refused]
     return AcceptPlan(
@@ -177,7 +171,7 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> StateOri
             # Fail before the state changes if the acceptances object may not be replaced.
             store.control.add_acceptances(state, {}, lock=lock)
         store.check_writable(state.ref, state.origin.etag)
-        acceptances = _build_acceptances(plan, state.records)
+        acceptances = build_acceptances(plan, state.records)
         if not plan.expires:  # A value in the state would outlast its acceptance.
             state = store.update_baselines(
                 state, partial(_apply_edits, records=state.records, plan=plan), lock, redactor
@@ -187,7 +181,8 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> StateOri
         return state.origin
 
 
-def _build_acceptances(plan: AcceptPlan, records: Mapping[str, ResourceState]) -> dict[str, list[Acceptance]]:
+def build_acceptances(plan: AcceptPlan, records: Mapping[str, ResourceState]) -> dict[str, list[Acceptance]]:
+    """Return the acceptances of a plan's edits by logical id, dated now."""
     now = format_timestamp(datetime.now(UTC))
     return {
         resource.logical_id: [

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.elements import (
@@ -16,7 +15,6 @@ from driftwarden.compare.elements import (
     get_property,
     has_elements,
     index_elements,
-    replace_element,
 )
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.lossy_text import restore_text
@@ -36,6 +34,7 @@ from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, Resourc
 from driftwarden.core.property_paths import get_value, is_within, overlaps, replace_value
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.secrets import ResolvedBaseline
+from driftwarden.state.acceptances import is_in_state, remove_acceptances, replace_baseline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -109,7 +108,7 @@ class ExpectedStateBuilder:
             item
             for item in expected.acceptances
             if item.value == item.previous
-            or (overlaps(item.path, changed) and not (self.follows_cdkd and _is_in_state(record, item)))
+            or (overlaps(item.path, changed) and not (self.follows_cdkd and is_in_state(record, item)))
         ]
         if not gone:
             return []
@@ -190,7 +189,7 @@ class ExpectedStateBuilder:
             )
             if is_uncaptured and has_elements(get_property(record.resource_type, parent)):
                 record = _substitute(record, [parent])  # The other elements stay expected.
-            record = _replace_baseline(record, acceptance.path, acceptance.value)
+            record = replace_baseline(record, acceptance.path, acceptance.value)
         return replace(expected if record == expected.record else self._expect(record), acceptances=applied)
 
     def _locate(self, record: ResourceState, paths: list[Path]) -> list[Path]:
@@ -203,27 +202,6 @@ class ExpectedStateBuilder:
 
     def _compare(self, expected: ExpectedState) -> list[Difference]:
         return find_differences(expected.record, expected.baseline.values, self.live, self.context)
-
-
-def remove_acceptances(record: ResourceState, ended: Sequence[Acceptance]) -> ResourceState:
-    """Return the resource's state as if the `ended` values had never been accepted."""
-    for item in ended:
-        if item.target == "state" and _is_in_state(record, item):
-            record = _replace_baseline(record, item.path, item.previous)
-    return replace(record, acceptances=tuple(item for item in record.acceptances if item not in ended))
-
-
-def _is_in_state(record: ResourceState, acceptance: Acceptance) -> bool:
-    """Return whether `--accept` wrote the value to cdkd's state, and no deploy has replaced it."""
-    path = acceptance.path
-    has_parent = path[1:] and get_value(record.observed, path[:-1]) is not ABSENT
-    stored = get_element(record.resource_type, record.baseline, path)
-    return stored == acceptance.value and bool(stored is not ABSENT or has_parent)
-
-
-def _replace_baseline(record: ResourceState, path: Path, value: Any) -> ResourceState:
-    values = replace_element(record.resource_type, record.baseline, path, value)
-    return replace(record, **{"properties" if record.observed is None else "observed": values})
 
 
 def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:

@@ -39,7 +39,7 @@ from driftwarden.resources.registry import find_parent_type, find_recreation
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.expansion import expand_record
-from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference, remove_acceptances
+from driftwarden.scan.expected import ExpectedStateBuilder, build_accepted_difference
 from driftwarden.scan.foreign_policies import check_foreign_policies
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
@@ -61,6 +61,7 @@ from driftwarden.secrets import (
 )
 from driftwarden.secrets.findings import mask_path
 from driftwarden.secrets.moved import mask_moved_secrets
+from driftwarden.state.acceptances import remove_acceptances
 
 log = logging.getLogger(__name__)
 

@@ -5,20 +5,21 @@ value from an edit that a deploy captured.
 """
 
 import hashlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any, Final, Literal, Self
+from typing import Any, Final, Literal, Self, TypeAlias
 
 from pydantic import Field
 
-from driftwarden.compare.elements import get_element, get_property, has_elements, unwrap_pair
+from driftwarden.compare.elements import get_element, get_property, has_elements, replace_element, unwrap_pair
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, AcceptanceTarget, Path, ResourceState, StackState
+from driftwarden.core.property_paths import get_value
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.state.bucket import FetchedObject, StateBucket
@@ -32,7 +33,10 @@ _ADVICE: Final = {
 class AcceptanceEntry(ExtensibleModel):
     """A stored `Acceptance`. It applies while `declaration_digest` matches the state.
 
-    For an element, `collection_digest` is the digest of its whole declared list.
+    Attributes:
+        collection_digest: For an element, the digest of its whole declared list.
+        edits_state: Whether the value was also written to cdkd's state, unless it expires.
+        withdrawn_at: A withdrawn entry is kept, because only it has the value from before the edit.
     """
 
     path: tuple[str | int, ...] = Field(min_length=1)
@@ -45,6 +49,9 @@ class AcceptanceEntry(ExtensibleModel):
     collection_digest: str = ""
     reason: str = ""
     expires: str = Field(default="", pattern=r"^(\d{4}-\d\d-\d\d)?$")
+    edits_state: bool = True
+    withdrawn_by: str = ""
+    withdrawn_at: Timestamp | None = None
 
     @classmethod
     def from_acceptance(cls, acceptance: Acceptance, record: ResourceState) -> Self:
@@ -96,8 +103,12 @@ class AcceptanceEntry(ExtensibleModel):
         )
         # Only a deploy replaces a value that was accepted into the state, as a rollback does. One that
         # changes another element may write the whole list.
-        is_replaced = self.target == "state" and not self.expires and captured not in (accepted, ABSENT)
+        was_in_state = self.target == "state" and self.edits_state and not self.expires
+        is_replaced = was_in_state and captured not in (accepted, ABSENT)
         return bool(declared != captured or not (is_replaced or collection != self.collection_digest))
+
+
+ResourceEntries: TypeAlias = dict[str, list[AcceptanceEntry]]
 
 
 class AcceptanceDocument(VersionedModel):
@@ -105,12 +116,7 @@ class AcceptanceDocument(VersionedModel):
 
     schema_version: Literal[2] = 2
     stack_arn: str = ""
-    resources: dict[str, list[AcceptanceEntry]]
-
-    def restrict_to(self, state: StackState) -> Self:
-        """Drop the acceptances of an earlier CloudFormation stack of the same name."""
-        arn = state.origin.stack_arn
-        return self if self.stack_arn == arn else self.model_copy(update={"stack_arn": arn, "resources": {}})
+    resources: ResourceEntries
 
     def list_current(self, record: ResourceState) -> list[AcceptanceEntry]:
         """Return the acceptances that no expiry, template change or replacement has ended."""
@@ -123,26 +129,23 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
         stored = bucket.get(key)
         if stored is None:
             return state
-        document = _parse_document(stored.body, state).restrict_to(state)
+        document = _parse_document(stored.body, state.origin.stack_arn)
     except StateError as error:
         problem = str(error)
     except InvalidObjectError as error:
         problem = f"{format_s3_uri(bucket.name, key)} {error}.{_ADVICE.get(error.condition, '')}"
     else:
-        records = {
-            name: replace(record, acceptances=tuple(e.to_acceptance() for e in document.list_current(record)))
-            for name, record in state.records.items()
-        }
+        records = {name: _attach(item, document.list_current(item)) for name, item in state.records.items()}
         return replace(state, records=records, acceptances_uri=format_s3_uri(bucket.name, key))
     message = f"Accepted values could not be loaded and may be reported as findings: {problem}"
     return replace(state, acceptances_error=message, warnings=(*state.warnings, message))
 
 
-def fetch_replaceable(bucket: StateBucket, key: str, state: StackState) -> FetchedObject | None:
+def fetch_replaceable(bucket: StateBucket, key: str) -> FetchedObject | None:
     """Return the stored acceptances. Raises StateError if they are unreadable or have a newer version."""
     if stored := bucket.get(key):
         try:
-            _parse_document(stored.body, state)
+            AcceptanceDocument.parse(stored.body)
         except InvalidObjectError as error:
             if error.is_newer:
                 raise StateError(
@@ -151,46 +154,98 @@ def fetch_replaceable(bucket: StateBucket, key: str, state: StackState) -> Fetch
     return stored
 
 
+def load_acceptances(bucket: StateBucket, key: str) -> AcceptanceDocument:
+    """Return the stored object, or an empty one. Raises StateError if it is unreadable or invalid."""
+    stored = bucket.get(key)
+    try:
+        return AcceptanceDocument.parse(stored.body) if stored else AcceptanceDocument(resources={})
+    except InvalidObjectError as error:
+        raise StateError(f"{format_s3_uri(bucket.name, key)} {error}.") from None
+
+
 def save_acceptances(
     bucket: StateBucket, key: str, state: StackState, added: Mapping[str, Sequence[Acceptance]]
 ) -> None:
-    """Add acceptances by logical id, and drop those that ended. An invalid object is copied first.
+    """Add acceptances by logical id, and drop those that ended. Raises like `update_acceptances`."""
+
+    def update(document: AcceptanceDocument) -> ResourceEntries:
+        return {
+            name: merge_entries(
+                document.list_current(record),
+                [AcceptanceEntry.from_acceptance(item, record) for item in added.get(name, ())],
+            )
+            for name, record in state.records.items()
+        }
+
+    update_acceptances(bucket, key, state.origin.stack_arn, update)
+
+
+def update_acceptances(
+    bucket: StateBucket, key: str, stack_arn: str, update: Callable[[AcceptanceDocument], ResourceEntries]
+) -> None:
+    """Replace a stack's acceptances with the result of `update`. An invalid object is copied first.
 
     Raises:
         StateError: An S3 call failed, or the object was modified concurrently or has a newer version.
     """
-    stored = fetch_replaceable(bucket, key, state)
+    stored = fetch_replaceable(bucket, key)
     previous = AcceptanceDocument(resources={})
     if stored:
         try:
-            previous = _parse_document(stored.body, state)
+            previous = _parse_document(stored.body, stack_arn)
         except InvalidObjectError as error:
             digest = hashlib.sha256(stored.body).hexdigest()[:12]
             with suppress(StateConflict):  # An earlier attempt made the copy.
                 bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)
-    previous, resources = previous.restrict_to(state), {}
-    for name, record in state.records.items():
-        if entries := _merge_entries(previous.list_current(record), added.get(name, ()), record):
-            resources[name] = entries
-    body = previous.model_copy(update={"resources": resources}).to_json_bytes()
+    resources = {name: entries for name, entries in update(previous).items() if entries}
+    body = previous.model_copy(update={"stack_arn": stack_arn, "resources": resources}).to_json_bytes()
     bucket.put(key, body, etag=stored.etag if stored else None)
 
 
-def _parse_document(body: bytes, state: StackState) -> AcceptanceDocument:
-    document = AcceptanceDocument.parse(body)
-    # Otherwise it would pass for that of an earlier stack, and a revert would remove what it accepts.
-    if state.origin.stack_arn and not document.stack_arn:
-        raise InvalidObjectError(body)
-    return document
-
-
-def _merge_entries(
-    current: Sequence[AcceptanceEntry], added: Sequence[Acceptance], record: ResourceState
+def merge_entries(
+    current: Sequence[AcceptanceEntry], added: Sequence[AcceptanceEntry]
 ) -> list[AcceptanceEntry]:
     """Replace the entries at or below each added path."""
-    new = {item.path: item for item in added}
+    new = {entry.path: entry for entry in added}
     kept = [e for e in current if not any(e.path[: depth + 1] in new for depth in range(len(e.path)))]
-    return [*kept, *(AcceptanceEntry.from_acceptance(item, record) for item in new.values())]
+    return [*kept, *new.values()]
+
+
+def remove_acceptances(record: ResourceState, ended: Sequence[Acceptance]) -> ResourceState:
+    """Return the resource's state as if the `ended` values had never been accepted."""
+    for item in ended:
+        if item.target == "state" and is_in_state(record, item):
+            record = replace_baseline(record, item.path, item.previous)
+    return replace(record, acceptances=tuple(item for item in record.acceptances if item not in ended))
+
+
+def is_in_state(record: ResourceState, acceptance: Acceptance) -> bool:
+    """Return whether `--accept` wrote the value to cdkd's state, and no deploy has replaced it."""
+    path = acceptance.path
+    has_parent = path[1:] and get_value(record.observed, path[:-1]) is not ABSENT
+    stored = get_element(record.resource_type, record.baseline, path)
+    return stored == acceptance.value and bool(stored is not ABSENT or has_parent)
+
+
+def replace_baseline(record: ResourceState, path: Path, value: Any) -> ResourceState:
+    """Return the resource's state with another expected value at `path`."""
+    values = replace_element(record.resource_type, record.baseline, path, value)
+    return replace(record, **{"properties" if record.observed is None else "observed": values})
+
+
+def _attach(record: ResourceState, entries: Sequence[AcceptanceEntry]) -> ResourceState:
+    withdrawn = tuple(entry.to_acceptance() for entry in entries if entry.withdrawn_at)
+    current = tuple(entry.to_acceptance() for entry in entries if not entry.withdrawn_at)
+    return replace(remove_acceptances(record, withdrawn), acceptances=current, withdrawn=withdrawn)
+
+
+def _parse_document(body: bytes, stack_arn: str) -> AcceptanceDocument:
+    """Parse the object, without the acceptances of an earlier CloudFormation stack of the same name."""
+    document = AcceptanceDocument.parse(body)
+    # Otherwise it would pass for that of an earlier stack, and a revert would remove what it accepts.
+    if stack_arn and not document.stack_arn:
+        raise InvalidObjectError(body)
+    return document if document.stack_arn == stack_arn else document.model_copy(update={"resources": {}})
 
 
 def _compute_digests(record: ResourceState, path: Path) -> tuple[str, str]:

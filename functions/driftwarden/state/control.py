@@ -15,7 +15,17 @@ from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import Acceptance, SourceKind, StackRef, StackState
 from driftwarden.core.rule_file import INVALID_FILE, RuleFile, parse_rule_file
 from driftwarden.core.unconfirmed import UnconfirmedRevert
-from driftwarden.state.acceptances import attach_acceptances, fetch_replaceable, save_acceptances
+from driftwarden.state.acceptances import (
+    AcceptanceDocument,
+    AcceptanceEntry,
+    ResourceEntries,
+    attach_acceptances,
+    fetch_replaceable,
+    load_acceptances,
+    merge_entries,
+    save_acceptances,
+    update_acceptances,
+)
 from driftwarden.state.bucket import FetchedObject, StateBucket, find_control_bucket
 from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.state.lock import LockOperation, LockStatus, StackLock, read_lock
@@ -134,7 +144,7 @@ class ControlStore:
     def check_can_accept(self, state: StackState) -> None:
         """Raise now what `add_acceptances` would raise for a missing bucket or permission, or a held lock."""
         with self.lock(state.ref, LockOperation.ACCEPT):
-            fetch_replaceable(self.bucket, self._keys.build_acceptances_key(state.ref), state)
+            fetch_replaceable(self.bucket, self._keys.build_acceptances_key(state.ref))
 
     def add_acceptances(
         self, state: StackState, added: Mapping[str, Sequence[Acceptance]], *, lock: StackLock
@@ -152,6 +162,27 @@ class ControlStore:
         """
         lock.check(state.ref)
         save_acceptances(self.bucket, self._keys.build_acceptances_key(state.ref), state, added)
+
+    def load_acceptances(self, ref: StackRef) -> AcceptanceDocument:
+        """Return a stack's stored acceptances, including ended ones. Raises StateError if that fails."""
+        return load_acceptances(self.bucket, self._keys.build_acceptances_key(ref))
+
+    def update_acceptances(
+        self, ref: StackRef, stack_arn: str, logical_id: str, entries: Sequence[AcceptanceEntry]
+    ) -> None:
+        """Lock a stack, and replace the acceptances at or below the paths of `entries`.
+
+        Raises:
+            LockHeld: A revert or another acceptance is running.
+            StateError: An S3 call failed, or the object was modified concurrently.
+        """
+
+        def update(document: AcceptanceDocument) -> ResourceEntries:
+            current = document.resources
+            return current | {logical_id: merge_entries(current.get(logical_id, ()), entries)}
+
+        with self.lock(ref, LockOperation.ACCEPT):
+            update_acceptances(self.bucket, self._keys.build_acceptances_key(ref), stack_arn, update)
 
     def load_unconfirmed(self, ref: StackRef) -> list[UnconfirmedRevert]:
         """Return the stack's recent unconfirmed reverts. Raises StateError if they cannot be loaded."""

@@ -39,6 +39,7 @@ from driftwarden.scan.stack import (
     scan_stacks,
     scan_with_details,
 )
+from driftwarden.state.schema import check_version_writable
 
 Direction: TypeAlias = Literal["accept", "revert"]
 
@@ -165,6 +166,8 @@ def _remediate_stack(
 
 
 def _accept(session: CommandSession, scanned: StackScanDetails, options: RemediationOptions) -> int:
+    if not options.expires:
+        check_version_writable(scanned.scanner.state)
     plan = plan_accept(scanned, reason=options.reason, expires=options.expires)
     session.out.print_lines(text.render_accept_plan(plan))
     session.out.print_lines(text.render_not_compared(scanned.report))

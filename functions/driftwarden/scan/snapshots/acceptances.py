@@ -10,13 +10,13 @@ from driftwarden.compare.elements import get_element, replace_element
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps, replace_value
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.scan.expected import remove_acceptances
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.capture import CaptureComparison
 from driftwarden.scan.snapshots.deployments import identify_acceptance, merge_values
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.hashing import ValueEncoder
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
+from driftwarden.state.acceptances import remove_acceptances
 
 
 def remove_ended(record: ResourceState, deployment: DeploymentSnapshot | None) -> ResourceState:
@@ -52,7 +52,8 @@ def apply_acceptances(
             return item.path in tracker.restored_paths
         return not has_masked(item.previous) and is_live(item.path, item.previous)
 
-    for acceptance in record.acceptances:
+    withdrawn = [a for a in record.withdrawn if identify_acceptance(a) not in deployment.ended_acceptances]
+    for acceptance in (*withdrawn, *record.acceptances):
         key, path, value = identify_acceptance(acceptance), acceptance.path, acceptance.value
         is_captured = acceptance.target == "snapshot" and path[0] not in (record.observed or ())
         is_stale = get_element(record.resource_type, deployment.observed, path) == value is not ABSENT

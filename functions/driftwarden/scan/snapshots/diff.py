@@ -18,7 +18,7 @@ from driftwarden.reports.history.model import EVENT_HISTORY_LAG, FindingHistory
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code
-from driftwarden.scan.expected import build_accepted_difference, remove_acceptances
+from driftwarden.scan.expected import build_accepted_difference
 from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.acceptances import (
@@ -42,6 +42,7 @@ from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings import record_open_finding
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
 from driftwarden.secrets.references import MASK, iter_tokens
+from driftwarden.state.acceptances import remove_acceptances
 
 if TYPE_CHECKING:
     from driftwarden.scan.snapshots.side_effects import SideEffectChecker
