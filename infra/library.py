@@ -68,6 +68,8 @@ class DriftScanner(Construct):
         """The SNS topic for drift alerts."""
         self.alarms = common.alarms
         """The SNS topic for the alarms about Driftwarden itself."""
+        self.viewers, self.responders = common.users.viewers, common.users.responders
+        """Managed policies for those who read findings, and for those who respond to alerts."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
         scanners = ScannerGroup(self, self.shared, self.stacks) if stacks else None
@@ -150,5 +152,6 @@ class FleetScanner(Construct):
             create_chat_topic(scanner, scanner.shared)
         if config.event_watched_fleets:
             scanner.watch_fleets(config.event_watched_fleets)
+        scanner.shared.users.allow_state_buckets(config.fleets)
         name = f"{cdk.Stack.of(self).stack_name}-fleets"
         FleetInfrastructure(self, "Default", config=config, shared=scanner.shared, name=name)

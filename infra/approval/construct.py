@@ -94,12 +94,14 @@ class ApprovalWorkflow(Construct):
         configure_chat(self.requester, config)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
-        self.requesters = self._create_user_policy(
-            "RevertRequester", "request", approval_iam.build_request_statement(self._arns)
+        self.requesters, self.approvers = (
+            iam.ManagedPolicy(self, name, description=f"Driftwarden: {verb} reverts")
+            for name, verb in (("RevertRequester", "request"), ("RevertApprover", "approve or reject"))
         )
-        self.approvers = self._create_user_policy(
-            "RevertApprover", "approve or reject", approval_iam.build_approve_statement(self._arns)
-        )
+        self._grant_use(shared.users.viewers)
+        self._grant_use(shared.users.responders, approval_iam.build_request_statement(self._arns))
+        self._grant_use(self.requesters, approval_iam.build_request_statement(self._arns))
+        self._grant_use(self.approvers, approval_iam.build_approve_statement(self._arns))
         self._protect_audit_records()
         GateAlarms(
             self,
@@ -257,15 +259,9 @@ class ApprovalWorkflow(Construct):
             self, title, name=self._get_machine_name(name), definition=definition, role=role, log=log
         )
 
-    def _create_user_policy(
-        self, name: str, description: str, statement: iam.PolicyStatement
-    ) -> iam.ManagedPolicy:
-        policy = iam.ManagedPolicy(
-            self,
-            name,
-            description=f"Driftwarden: {description} reverts",
-            statements=[statement, *approval_iam.build_user_statements(self._arns)],
-        )
+    def _grant_use(self, policy: iam.ManagedPolicy, *statements: iam.PolicyStatement) -> None:
+        """Add the statements, and those for following a revert."""
+        policy.add_statements(*statements, *approval_iam.build_user_statements(self._arns))
         suppress_wildcard_arns(
             policy,
             "Documents and executions are named after plans; the patterns cover only this gate.",
@@ -279,7 +275,6 @@ class ApprovalWorkflow(Construct):
         suppress_all_resources(
             policy, {"states:ListStateMachines": "The action has no resource-level permissions."}
         )
-        return policy
 
     def _protect_audit_records(self) -> None:
         """Deny writes and deletes of each document type to all roles except its owner."""

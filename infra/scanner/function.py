@@ -50,6 +50,7 @@ from infra.iam.scanner import (
     get_stack_id,
     get_state_arns,
 )
+from infra.iam.users import tag_scanner
 from infra.shared.context import (
     LOG_RETENTION_BY_DAYS,
     METRICS_NAMESPACE,
@@ -107,6 +108,7 @@ class ScannerFunction(Construct):
             environment=self._build_environment(shared),
             environment_encryption=shared.key,
         )
+        tag_scanner(self.function)
         if watched.source == SourceKind.CLOUDFORMATION:
             self._configure_cloudformation(shared)
         else:

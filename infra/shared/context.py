@@ -13,6 +13,7 @@ from aws_cdk import aws_sqs as sqs
 
 from infra.assets.bundling import BuildTarget
 from infra.config.models import DeploymentDefaults
+from infra.iam.users import UserPolicies
 
 METRICS_NAMESPACE = "Driftwarden"
 
@@ -41,6 +42,7 @@ class DeploymentResources:
     alerts: sns.ITopic
     alarms: sns.ITopic
     dead_letter_queue: sqs.IQueue
+    users: UserPolicies
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

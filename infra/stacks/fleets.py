@@ -49,6 +49,7 @@ from infra.iam.scanner import (
     get_owner_topic_arns,
     get_queue_arn,
 )
+from infra.iam.users import tag_scanner
 from infra.scanner.scan_queue import ScanQueue
 from infra.scanner.schedule import (
     compute_scan_interval,
@@ -126,6 +127,7 @@ class FleetInfrastructure(Construct):
         self._scanner = self._create_function(
             "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
+        tag_scanner(self._scanner.function)
         self._coordinator = self._create_function(
             "Coordinator",
             "coordinate_fleet",

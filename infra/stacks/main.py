@@ -24,6 +24,7 @@ from infra.config.models import DeploymentConfig
 from infra.config.review import iter_warnings
 from infra.iam.nag import suppress_wildcard_arns
 from infra.iam.names import build_name_pattern
+from infra.iam.users import UserPolicies
 from infra.scanner.change_events import ChangeEventPipeline
 from infra.scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
 from infra.shared.context import DeploymentResources
@@ -51,6 +52,10 @@ def create_deployment_resources(
         scope, "Alarms", key=key, subscribers=defaults.alarm_subscriptions or defaults.alert_subscriptions
     )
     alarms.allow_alarms()
+    users = UserPolicies(
+        scope, reports=storage.bucket.bucket_arn, control=storage.control.bucket_arn, key=key.key_arn
+    )
+    users.allow_state_buckets(config.tables)
     common = DeploymentResources(
         defaults=defaults,
         target=target,
@@ -61,6 +66,7 @@ def create_deployment_resources(
         alerts=alerts.topic,
         alarms=alarms.topic,
         dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
+        users=users,
     )
     create_delivery_alarm(alerts, alerts.topic, "an alert", common.alarms)
     for name, topic in OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults).topics.items():

@@ -11,6 +11,8 @@ CONTROL_OUTPUT: Final = "ControlBucket"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
 ALARMS_OUTPUT: Final = "AlarmsTopicArn"
 CHAT_OUTPUT: Final = "ChatTopicArn"
+VIEWER_OUTPUT: Final = "ViewerPolicyArn"
+RESPONDER_OUTPUT: Final = "ResponderPolicyArn"
 
 TEMPLATE_PARAMETERS: Final = {
     "alert_subscriptions": "Email",

@@ -1,0 +1,121 @@
+"""Managed policies for the people who read findings and respond to alerts. Neither reads a live resource."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from constructs import Construct
+
+from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, VIEWER_OUTPUT
+from driftwarden.core.model import SourceKind
+from driftwarden.reports.storage.keys import EVENTS, FLEETS, HISTORIES, LATEST, PAGES, REPORTS, RULE_RECORDS
+from driftwarden.state.keys import ControlKeys, StateKeys
+from infra.config.models import ScheduledFleet, WatchedStack
+from infra.iam.cloudformation import ANY_STACK
+from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
+from infra.iam.names import build_name_pattern
+from infra.iam.principals import allow_key_use
+
+_SCANNER_TAG: Final = ("driftwarden:function", "scanner")
+_VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, RULE_RECORDS)
+"""Not the task tokens, the snapshots or the declarations of other stacks."""
+_LOCATION: Final = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+
+
+def tag_scanner(function: Construct) -> None:
+    """Let responders invoke a function. A list of ARNs would outgrow their policy.
+
+    See the Lambda Developer Guide, "Using attribute-based access control in Lambda".
+    """
+    cdk.Tags.of(function).add(*_SCANNER_TAG, include_resource_types=["AWS::Lambda::Function"])
+
+
+class UserPolicies:
+    """The viewer and responder policies of a deployment, with their outputs.
+
+    Attributes:
+        viewers: Reads findings, reports, rules and acceptances.
+        responders: Also starts scans, writes acceptances and rules, and requests reverts.
+
+    Args:
+        scope: Parent construct, in the deployment's main stack.
+        reports: ARN of the reports bucket.
+        control: ARN of the control bucket.
+        key: ARN of the deployment's KMS key.
+    """
+
+    def __init__(self, scope: Construct, *, reports: str, control: str, key: str) -> None:
+        self.viewers = iam.ManagedPolicy(scope, "Viewer", description="Driftwarden: view findings")
+        self.responders = iam.ManagedPolicy(scope, "Responder", description="Driftwarden: respond to alerts")
+        self._both = (self.viewers, self.responders)
+        name = cdk.Stack.of(scope).stack_name
+        stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
+        self._allow(self._both, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
+        self._allow_listing()
+        self._allow(self._both, ["s3:ListBucket"], [reports, control])
+        self._allow(self._both, ["s3:GetObject"], [f"{reports}/{prefix}*" for prefix in _VIEWED_PREFIXES])
+        self._allow_control(control, ControlKeys(ANY_STACK.account), key)
+        self._allow_scans(name)
+        cdk.CfnOutput(scope, VIEWER_OUTPUT, key=VIEWER_OUTPUT, value=self.viewers.managed_policy_arn)
+        cdk.CfnOutput(scope, RESPONDER_OUTPUT, key=RESPONDER_OUTPUT, value=self.responders.managed_policy_arn)
+
+    def allow_state_buckets(self, tables: Iterable[WatchedStack | ScheduledFleet]) -> None:
+        """Allow the rules and acceptances of this account's cdkd stacks, but not their state."""
+        locations = {
+            (
+                table.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}",
+                table.state_prefix,
+                table.state_kms_key_arn,
+            ): None
+            for table in tables
+            if SourceKind.CDKD in table.kinds and not table.is_remote
+        }
+        for name, prefix, key in locations:
+            bucket = f"arn:{cdk.Aws.PARTITION}:s3:::{name}"
+            self._allow(self._both, ["s3:ListBucket"], [bucket])
+            self._allow_control(bucket, StateKeys(prefix), key)
+
+    def _allow_listing(self) -> None:
+        """`status` names the unwatched stacks, and the CLI searches the regions for the deployment."""
+        for policy in self._both:
+            actions = ["account:ListRegions", "cloudformation:ListStacks"]
+            policy.add_statements(iam.PolicyStatement(sid="List", actions=actions, resources=["*"]))
+            suppress_all_resources(policy, {"List": "ListStacks has no resource-level permissions."})
+
+    def _allow_control(self, bucket: str, keys: ControlKeys | StateKeys, key: str | None) -> None:
+        objects = [
+            f"{bucket}/{name}" for name in (keys.ignore_rules, keys.build_acceptances_key(ANY_STACK.ref))
+        ]
+        locks = [f"{bucket}/{keys.build_lock_key(ANY_STACK.ref)}"]
+        self._allow(self._both, ["s3:GetObject"], objects)
+        self._allow([self.responders], ["s3:PutObject"], objects)
+        self._allow([self.responders], ["s3:DeleteObject", "s3:GetObject", "s3:PutObject"], locks)
+        if key:
+            self.viewers.add_statements(allow_key_use(key, "s3", write=False))
+            self.responders.add_statements(allow_key_use(key, "s3"))
+
+    def _allow_scans(self, name: str) -> None:
+        functions = f"arn:{cdk.Aws.PARTITION}:lambda:{_LOCATION}:function:{build_name_pattern(f'{name}-')}"
+        tag, value = _SCANNER_TAG
+        conditions = {"StringEquals": {f"aws:ResourceTag/{tag}": value}}
+        self._allow([self.responders], ["lambda:InvokeFunction"], [functions], conditions)
+        for action, kind in (("StartExecution", "stateMachine"), ("DescribeExecution", "execution")):
+            fleets = f"arn:{cdk.Aws.PARTITION}:states:{_LOCATION}:{kind}:{name}-fleets-*"
+            self._allow([self.responders], [f"states:{action}"], [fleets])
+
+    def _allow(
+        self,
+        policies: Sequence[iam.ManagedPolicy],
+        actions: list[str],
+        resources: list[str],
+        conditions: dict[str, dict[str, str]] | None = None,
+    ) -> None:
+        for policy in policies:
+            policy.add_statements(
+                iam.PolicyStatement(actions=actions, resources=resources, conditions=conditions)
+            )
+            reason = "Stacks and scanners change without a change of this policy."
+            suppress_wildcard_arns(policy, reason, *(arn for arn in resources if "*" in arn))
