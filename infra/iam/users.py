@@ -22,6 +22,8 @@ from infra.iam.principals import allow_key_use
 _SCANNER_TAG: Final = ("driftwarden:function", "scanner")
 _VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, RULE_RECORDS)
 """Not the task tokens, the snapshots or the declarations of other stacks."""
+_MAX_STATE_LOCATIONS: Final = 1
+"""A second state bucket or prefix can exceed the size of a managed policy."""
 _LOCATION: Final = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
 
 
@@ -51,6 +53,7 @@ class UserPolicies:
         self.viewers = iam.ManagedPolicy(scope, "Viewer", description="Driftwarden: view findings")
         self.responders = iam.ManagedPolicy(scope, "Responder", description="Driftwarden: respond to alerts")
         self._both = (self.viewers, self.responders)
+        self._state_locations: set[tuple[str, str]] = set()
         name = cdk.Stack.of(scope).stack_name
         stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
         self._allow(self._both, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
@@ -64,19 +67,21 @@ class UserPolicies:
 
     def allow_state_buckets(self, tables: Iterable[WatchedStack | ScheduledFleet]) -> None:
         """Allow the rules and acceptances of this account's cdkd stacks, but not their state."""
-        locations = {
-            (
-                table.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}",
-                table.state_prefix,
-                table.state_kms_key_arn,
-            ): None
-            for table in tables
-            if SourceKind.CDKD in table.kinds and not table.is_remote
-        }
-        for name, prefix, key in locations:
+        for table in tables:
+            name = table.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+            location = (name, table.state_prefix)
+            if SourceKind.CDKD not in table.kinds or table.is_remote or location in self._state_locations:
+                continue
+            self._state_locations.add(location)
+            if len(self._state_locations) > _MAX_STATE_LOCATIONS:
+                cdk.Annotations.of(self.responders).add_warning(
+                    f"The responder policy has no room for the state bucket or prefix of {table.name}. Allow "
+                    "your responders its acceptances, locks and rules in a policy of your own."
+                )
+                continue
             bucket = f"arn:{cdk.Aws.PARTITION}:s3:::{name}"
             self._allow(self._both, ["s3:ListBucket"], [bucket])
-            self._allow_control(bucket, StateKeys(prefix), key)
+            self._allow_control(bucket, StateKeys(table.state_prefix), table.state_kms_key_arn)
 
     def _allow_listing(self) -> None:
         """`status` names the unwatched stacks, and the CLI searches the regions for the deployment."""

@@ -52,21 +52,26 @@ def simulate(statements: list[Any], requests: Iterable[Request], account: str) -
 
 
 class SimulatedRole:
-    """The role of a cloud assembly whose logical id starts with `prefix`, deployed in `account`."""
+    """The role of a cloud assembly whose logical id starts with `prefix`, deployed in `account`.
 
-    def __init__(self, assembly: Path, prefix: str, account: str = ACCOUNT) -> None:
+    If `kind` is a managed policy, it is a role with only that policy.
+    """
+
+    def __init__(self, assembly: Path, prefix: str, account: str = ACCOUNT, kind: str = "Role") -> None:
         self.account = account
         roles = [
             (path.parent.name, resources, name)
             for path in assembly.rglob("*.template.json")
             for resources in [json.loads(path.read_text())["Resources"]]
             for name, resource in resources.items()
-            if name.startswith(prefix) and resource["Type"] == "AWS::IAM::Role"
+            if name.startswith(prefix) and resource["Type"] == f"AWS::IAM::{kind}"
         ]
         # An organization's templates repeat the roles of the member template, and each other's.
         members = [role for role in roles if role[0] == "assembly-member"]
         ((_, resources, name),) = members or [role for role in roles if role[0] != "assembly-reader"]
-        attached = resources[name]["Properties"].get("ManagedPolicyArns", ())
+        attached = (
+            resources[name]["Properties"].get("ManagedPolicyArns", ()) if kind == "Role" else [{"Ref": name}]
+        )
         self.statements = [
             self._resolve(statement)
             for key, resource in resources.items()

@@ -704,3 +704,9 @@ class TestConfiguration:
         del sys.modules["driftwarden_settings"]  # The scanners of later tests would read it.
         assert len(environment.tables) == 40
         assert environment.tables[f"us-east-1/Stack{'x' * 60}39"].state_prefix == "other"
+
+
+def test_responders_can_invoke_only_the_scanners(example: SynthesizedApp) -> None:
+    tag = {"Key": "driftwarden:function", "Value": "scanner"}
+    for function in example.find_resources("AWS::Lambda::Function").values():
+        assert (tag in function["Tags"]) == (function["Handler"] == "scan_stack.handler.handler")

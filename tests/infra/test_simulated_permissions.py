@@ -497,3 +497,37 @@ def test_each_role_writes_only_its_own_events(assembly: Path, role: str, allowed
     requests = (Request("s3:PutObject", arn(f"s3:own-resource/events/{f}/1.jsonl")) for f in folders.values())
     decisions = zip(folders, SimulatedRole(assembly, role).decide(*requests), strict=True)
     assert {name for name, decision in decisions if decision == ALLOWED} == allowed
+
+
+def test_viewers_only_read_and_responders_reach_no_state_resource_or_gate_function(assembly: Path) -> None:
+    state, reports = f"arn:aws:s3:::cdkd-state-{ACCOUNT}/cdkd", "arn:aws:s3:::own-resource"
+    function = arn("lambda:function:Driftwarden-staging-Name")
+    viewing = [
+        Request("s3:GetObject", f"{reports}/findings/{ACCOUNT}/{REGION}/Shop.json"),
+        Request("s3:GetObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
+    ]
+    responding = [
+        Request("s3:PutObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
+        Request("s3:PutObject", f"{CONTROL_BUCKET_ARN}/acceptances/444455556666/{REGION}/Shop.json"),
+        Request("s3:PutObject", f"{state}/_driftwarden/acceptances/Shop/{REGION}.json"),
+        Request(
+            "lambda:InvokeFunction", function, context={"aws:ResourceTag/driftwarden:function": "scanner"}
+        ),
+        Request("states:StartExecution", arn("states:stateMachine:Driftwarden-staging-revert")),
+    ]
+    forbidden = [
+        Request("lambda:InvokeFunction", function),
+        Request("lambda:GetFunctionConfiguration", function),
+        Request("states:StartExecution", arn("states:stateMachine:Driftwarden-staging-decide")),
+        Request("cloudformation:DescribeStacks", arn("cloudformation:stack/Shop/id")),
+        Request("s3:GetObject", f"{state}/Shop/{REGION}/state.json"),
+        Request("s3:PutObject", f"{state}/Shop/{REGION}/state.json"),
+        Request("s3:GetObject", f"{reports}/approvals/plan/1.json"),
+        Request("s3:GetObject", f"{reports}/snapshots/{ACCOUNT}/{REGION}/Shop.json"),
+        Request("s3:PutObject", f"{reports}/findings/{ACCOUNT}/{REGION}/Shop.json"),
+        Request("s3:DeleteObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),
+    ]
+    requests = [*viewing, *responding, *forbidden]
+    for policy, expected in (("Viewer", viewing), ("Responder", [*viewing, *responding])):
+        decisions = SimulatedRole(assembly, policy, kind="ManagedPolicy").decide(*requests)
+        assert [r for r, decision in zip(requests, decisions, strict=True) if decision == ALLOWED] == expected

@@ -367,7 +367,9 @@ def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_
         "AWS::Scheduler::Schedule",
     }
     untagged = {
-        r["Type"] for r in assembly.resources.values() if expected_tags != r.get("Properties", {}).get("Tags")
+        resource["Type"]
+        for resource in assembly.resources.values()
+        if not all(tag in resource.get("Properties", {}).get("Tags", ()) for tag in expected_tags)
     }
     assert untagged - untaggable == set()
 
