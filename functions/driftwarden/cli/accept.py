@@ -1,0 +1,33 @@
+"""Argument parsing for the `accept` command."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from driftwarden.cli.help_sections import SectionedCommand
+from driftwarden.cli.options import connection_options, create_session, deployment_option, reports_option
+from driftwarden.core.errors import UsageError
+from driftwarden.secrets import Redactor
+
+
+@click.command(cls=SectionedCommand)
+@click.argument("finding_id", metavar="ID")
+@click.option("--reason", default="", help="Why the change stays. Alerts and reports show it.")
+@click.option("--withdraw", is_flag=True, help="Withdraw the finding's acceptance, so that it alerts again.")
+@click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
+@reports_option
+@deployment_option
+@connection_options
+@click.pass_obj
+def accept(redactor: Redactor, /, **options: Any) -> int:
+    """Accept a finding's live value as the expected one, or withdraw that.
+
+    Another value is a new finding. The template does not change, so a deployment can overwrite the value.
+    """
+    from driftwarden.cli.commands.accept import run_accept
+
+    if not (options["withdraw"] or options["reason"].strip()):
+        raise UsageError("Say why the change stays: add --reason TEXT.")
+    return run_accept(create_session(redactor, options), options)
