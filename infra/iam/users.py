@@ -58,7 +58,7 @@ class UserPolicies:
         stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
         self._allow(self._both, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
         self._allow_listing()
-        self._allow(self._both, ["s3:ListBucket"], [reports, control])
+        self._allow(self._both, ["s3:ListBucket"], [reports])
         self._allow(self._both, ["s3:GetObject"], [f"{reports}/{prefix}*" for prefix in _VIEWED_PREFIXES])
         self._allow_control(control, ControlKeys(ANY_STACK.account), key)
         self._allow_scans(name)
@@ -80,7 +80,6 @@ class UserPolicies:
                 )
                 continue
             bucket = f"arn:{cdk.Aws.PARTITION}:s3:::{name}"
-            self._allow(self._both, ["s3:ListBucket"], [bucket])
             self._allow_control(bucket, StateKeys(table.state_prefix), table.state_kms_key_arn)
 
     def _allow_listing(self) -> None:
@@ -95,7 +94,9 @@ class UserPolicies:
             f"{bucket}/{name}" for name in (keys.ignore_rules, keys.build_acceptances_key(ANY_STACK.ref))
         ]
         locks = [f"{bucket}/{keys.build_lock_key(ANY_STACK.ref)}"]
-        self._allow(self._both, ["s3:GetObject"], objects)
+        # The last valid version of the rule file stays in force.
+        self._allow(self._both, ["s3:ListBucket", "s3:ListBucketVersions"], [bucket])
+        self._allow(self._both, ["s3:GetObject", "s3:GetObjectVersion"], objects)
         self._allow([self.responders], ["s3:PutObject"], objects)
         self._allow([self.responders], ["s3:DeleteObject", "s3:GetObject", "s3:PutObject"], locks)
         if key:

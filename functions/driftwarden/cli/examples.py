@@ -10,6 +10,10 @@ from click.shell_completion import get_completion_class
 
 EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
     "": ("driftwarden drift Shop", "driftwarden drift --all --json", "driftwarden drift Shop --revert"),
+    "accept": (
+        "driftwarden accept FINDING_ID --reason 'longer timeout for the import'",
+        "driftwarden accept FINDING_ID --withdraw",
+    ),
     "compare": ("driftwarden compare --jsonl < cases.jsonl",),
     "completion": ("driftwarden completion bash >> ~/.bashrc",),
     "doctor": ("driftwarden doctor", "driftwarden doctor --deployment Staging --json"),

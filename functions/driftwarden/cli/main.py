@@ -12,6 +12,7 @@ from typing import Any, Final
 import click
 
 from driftwarden.aws.error_codes import describe_credential_error
+from driftwarden.cli.accept import accept
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
@@ -98,7 +99,7 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, keep, revert, rules, ignore, history, status, completion):
+for command in (init, scan, doctor, predeploy, keep, revert, rules, accept, ignore, history, status, completion):
     program.add_command(command)
 
 

@@ -28,6 +28,7 @@ from driftwarden.secrets import MASK
 MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100
 _REASON: Final = "undo drift"
+_KEEP_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +66,7 @@ class StackCommands:
         return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate)
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
-        """Yield one command each to revert, accept and explain a finding. `explain` has the full advice."""
+        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
         if finding.severity.is_leaked_key:
             yield NextStep(REPLACE_LEAKED_KEY)
         elif tool := find_managing_tool(self.ref):
@@ -75,9 +76,10 @@ class StackCommands:
         elif self.gate:
             yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
         else:
-            yield NextStep("Revert", self.format_drift("--revert", "--only", finding.id))
+            yield NextStep("Revert with your own permissions", self._format_revert(finding))
         if finding.path and not finding.severity.is_leaked_key:
-            yield NextStep("Accept", self.format_drift("--accept", "--only", finding.id))
+            yield NextStep("Accept", self._format_keep("accept", finding))
+            yield NextStep("Ignore", self._format_keep("ignore", finding))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
@@ -97,11 +99,8 @@ class StackCommands:
             if finding.severity.is_leaked_key:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
-                location = format_location(finding)
-                yield NextStep(
-                    f"To keep {shorten(location, _MAX_LOCATION_LENGTH)}",
-                    self.format_drift("--accept", "--only", location),
-                )
+                name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+                yield NextStep(f"To keep {name}", self._format_keep("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
         if self.gate and not tool and (first := next((item for item in changes if item.revertible), None)):
@@ -116,15 +115,12 @@ class StackCommands:
             )
 
     def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
-        location = format_location(finding)
-        name = shorten(location, _MAX_LOCATION_LENGTH)
+        name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
         if finding.revertible and self.gate:
             yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
         if finding.revertible:
-            yield NextStep(
-                f"To undo {name} (shows a plan and asks first)",
-                self.format_drift("--revert", "--only", location),
-            )
+            text = f"To undo {name} with your own permissions (shows a plan and asks first)"
+            yield NextStep(text, self._format_revert(finding))
         else:
             yield NextStep(
                 f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "
@@ -132,16 +128,22 @@ class StackCommands:
             )
         if not finding.path:
             return
-        yield NextStep(
-            "To keep it, update the app and deploy, or run",
-            self.format_drift("--accept", "--only", location),
-        )
+        yield NextStep("To keep it, update the app and deploy, or run", self._format_keep("accept", finding))
         # A report cannot tell a mask in the state from a value that the scan redacted.
         if finding.expected == MASK:
             yield NextStep(
                 f"If the stack itself records {name} as {MASK}, it cannot be reverted or accepted. "
                 "Use a secret reference in the app, or add an ignore rule"
             )
+
+    def _format_revert(self, finding: Finding) -> str:
+        return self.format_drift("--revert", "--only", finding.id)
+
+    def _format_keep(self, verb: str, finding: Finding) -> str:
+        """Return an `accept` or `ignore` command. Both show the change and ask first."""
+        return format_cli_command(
+            self.deployment, verb, finding.id, "--reason", _KEEP_REASONS[verb], *self.options
+        )
 
     def format_drift(self, *arguments: str) -> str:
         """Return a `drift` command that compares as the scanner does."""

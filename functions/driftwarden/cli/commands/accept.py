@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import cache, partial
 from typing import Any
 
 from driftwarden.cli.commands.scanner_data import add_snapshots, require_reports_bucket
@@ -17,7 +16,7 @@ from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched, UsageError
 from driftwarden.core.finding_ids import compute_finding_id, is_finding_id
-from driftwarden.core.formatting.diff import format_change_lines
+from driftwarden.core.formatting.lines import format_change_lines
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
@@ -29,9 +28,7 @@ from driftwarden.reports.history.evidence import digest_live_value
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
-from driftwarden.state.bucket import find_control_bucket
-from driftwarden.state.control import ControlStore
-from driftwarden.state.keys import ControlKeys
+from driftwarden.state.control import ControlStore, open_control_store
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,14 +74,13 @@ class _AcceptCommand:
             self.session.out.print_line("✓ Withdrawn.")
             self._scan()
 
-    def open_control_store(self) -> ControlStore:
+    def open_store(self) -> ControlStore:
         """Return the store of the stack's acceptances. The control bucket has those of every account."""
         stack = self.stored.stack
         if stack.source is SourceKind.CDKD:
             return self._open_source().store.control
         name, owner = locate_control_bucket(self.session, self.options)
-        get_bucket = cache(partial(find_control_bucket, owner, name)) if name else None
-        return ControlStore(get_bucket, ControlKeys(stack.account))
+        return open_control_store(owner, name, stack.account)
 
     def _propose(self) -> AcceptanceProposal:
         """Ask the stack's scanner, because a responder cannot read resources. Without one, read them here."""
@@ -177,7 +173,7 @@ def run_accept(session: CommandSession, options: Mapping[str, Any]) -> int:
         stored = StoredFinding(StackId.from_ref(ref, session.clients.account_id))
     options = {**options, **stored.state_options, "accept": True}
     command = _AcceptCommand(session=session, options=options, stored=stored, reports=reports)
-    control = command.open_control_store()
+    control = command.open_store()
     _ = control.bucket  # Fail before the question, if there is no place for the acceptance.
     (command.withdraw if options["withdraw"] else command.accept)(control)
     return 0

@@ -40,7 +40,7 @@ def require_reports_bucket(session: CommandSession, name: str | None, deployment
     try:
         return session.deployments.find(deployment).reports
     except ConfigurationError as error:
-        raise ConfigurationError(f"{error} You can also pass --reports-bucket.") from error
+        raise type(error)(f"{error} You can also pass --reports-bucket.") from error
 
 
 def find_reports_bucket(session: CommandSession, name: str | None, deployment: str) -> ReportBucket | None:
