@@ -1,0 +1,130 @@
+"""`driftwarden accept ID` and its withdrawal, through the scanner handler and the CLI."""
+
+from __future__ import annotations
+
+import io
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.cli.commands import accept as command
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.fleet.locator import DeploymentLocator
+from tests.handlers.alerts.memory_aws import CALLER
+from tests.handlers.alerts.test_ended_acceptances import EDITS, list_drift, watched
+from tests.handlers.alerts.watched_stack import LOCATIONS, STATE, WatchedStack
+from tests.support.cli import CliResult, invoke_cli_without_capsys
+
+__all__ = ["watched"]
+
+
+def run(stack: WatchedStack, name: str, *options: str) -> CliResult:
+    finding_id = compute_finding_id(stack.id, *stack.locate(name))
+    return invoke_cli_without_capsys("accept", finding_id, *stack.options, *options)
+
+
+def accept(stack: WatchedStack, name: str) -> CliResult:
+    return run(stack, name, "--reason", "hotfix", "--yes")
+
+
+def withdraw(stack: WatchedStack, name: str) -> CliResult:
+    return run(stack, name, "--withdraw", "--yes")
+
+
+def edit(stack: WatchedStack, name: str, value: int) -> None:
+    stack.live[name] = value
+    assert list_drift(stack.scan()) == [LOCATIONS[name]]
+
+
+def list_entries(stack: WatchedStack) -> list[Any]:
+    documents = (json.loads(body) for key, body in stack.objects.items() if "acceptances/" in key)
+    return [entry for document in documents for entries in document["resources"].values() for entry in entries]
+
+
+@pytest.fixture
+def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
+    """Give the stack a deployed scanner, and collect the alerts of the scans that the command starts."""
+    sent: list[dict[str, Any]] = []
+
+    def invoke(*_: Any, **fields: Any) -> Any:
+        sent.extend(watched.scan(**fields))
+        return json.loads(json.dumps(watched.response))
+
+    monkeypatch.setattr(DeploymentLocator, "find", lambda *_: None)
+    monkeypatch.setattr(command, "find_stack_scanner", lambda *_: None)
+    monkeypatch.setattr(command, "invoke_scanner", invoke)
+    monkeypatch.setattr(command, "propose_acceptance", None)
+    return sent
+
+
+@pytest.mark.parametrize(("name", "value"), EDITS)
+def test_accepted_finding_is_quiet_until_it_is_withdrawn(
+    watched: WatchedStack, alerts: list[dict[str, Any]], name: str, value: int
+) -> None:
+    edit(watched, name, value)
+    state = watched.objects.get(STATE)
+    for _ in range(2):
+        assert (result := accept(watched, name)).status == 0, result.output
+        assert alerts.pop()["kind"] == "accepted"
+        assert (watched.scan(), watched.response["exitStatus"]) == ([], 0)
+        assert (result := withdraw(watched, name)).status == 0, result.output
+        assert list_drift([alerts.pop()]) == [LOCATIONS[name]]
+        assert (watched.scan(), watched.response["exitStatus"]) == ([], 1)
+    (entry,) = list_entries(watched)
+    assert (entry["acceptedBy"], entry["withdrawnBy"], entry["reason"]) == (CALLER, CALLER, "hotfix")
+    assert watched.objects.get(STATE) == state
+    watched.live[name] = watched.template[name]
+    assert [alert["kind"] for alert in watched.scan()] == ["resolved"]
+
+
+@pytest.mark.parametrize(("name", "value"), EDITS)
+@pytest.mark.parametrize("is_from_drift", [False, True], ids=["accept", "drift"])
+def test_withdrawal_works_without_a_scanner_and_after_a_deployment(
+    watched: WatchedStack, name: str, value: int, is_from_drift: bool
+) -> None:
+    edit(watched, name, value)
+    result = watched.accept(name) if is_from_drift else accept(watched, name)
+    assert result.status == 0, result.output
+    watched.scan()
+    watched.deploy()
+    assert (watched.scan(), watched.response["exitStatus"]) == ([], 0)
+    assert (result := withdraw(watched, name)).status == 0, result.output
+    assert list_drift(watched.scan()) == [LOCATIONS[name]]
+    assert "is not accepted" in withdraw(watched, name).err
+
+
+def test_other_findings_of_the_resource_stay_open(watched: WatchedStack) -> None:
+    watched.live |= {"Ssh": 1, "Cost": 1}
+    watched.scan()
+    assert accept(watched, "Cost").status == 0
+    watched.scan()
+    assert (len(list_entries(watched)), watched.response["exitStatus"]) == (1, 1)
+
+
+@pytest.mark.usefixtures("alerts")
+@pytest.mark.parametrize(("value", "message"), [(5, "changed since the last scan"), (30, "did not find")])
+def test_value_that_no_scan_reported_is_not_accepted(watched: WatchedStack, value: int, message: str) -> None:
+    edit(watched, "Queue", 90)
+    watched.live["Queue"] = value
+    result = accept(watched, "Queue")
+    assert (result.status, message in result.err, list_entries(watched)) == (1, True, [])
+
+
+@pytest.mark.usefixtures("alerts")
+def test_deleted_resource_is_refused(watched: WatchedStack) -> None:
+    watched.deleted_queues.add(watched.physical_ids["Queue"])
+    (finding,) = watched.scan()[0]["findings"]
+    result = invoke_cli_without_capsys("accept", finding["id"], "--reason", "gone", "-y", *watched.options)
+    assert (result.status, "its resource was deleted" in result.err) == (1, True)
+
+
+def test_declined_question_and_missing_reason_write_nothing(
+    watched: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    edit(watched, "Ssh", 1)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+    declined = run(watched, "Ssh", "--reason", "hotfix")
+    assert "critical: admin port open to the internet" in declined.out
+    assert "--reason" in run(watched, "Ssh", "--yes").err
+    assert (declined.status, list_entries(watched)) == (1, [])
