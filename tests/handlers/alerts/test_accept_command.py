@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.cli.commands import accept as command
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.fleet.locator import DeploymentLocator
+from driftwarden.cli.deployment_lookup import DeploymentLookup
 from tests.handlers.alerts.memory_aws import CALLER
 from tests.handlers.alerts.test_ended_acceptances import EDITS, list_drift, watched
 from tests.handlers.alerts.watched_stack import LOCATIONS, STATE, WatchedStack
@@ -51,7 +51,7 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
         sent.extend(watched.scan(**fields))
         return json.loads(json.dumps(watched.response))
 
-    monkeypatch.setattr(DeploymentLocator, "find", lambda *_: None)
+    monkeypatch.setattr(DeploymentLookup, "find", lambda *_: None)
     monkeypatch.setattr(command, "find_stack_scanner", lambda *_: None)
     monkeypatch.setattr(command, "invoke_scanner", invoke)
     monkeypatch.setattr(command, "propose_acceptance", None)
