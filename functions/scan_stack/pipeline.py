@@ -97,19 +97,7 @@ def run_scan(
         ConfigurationError: The credentials or the role do not work.
     """
     state_clients = create_state_clients(event, default_clients)
-    bucket = environment.reports_bucket if environment else None
-    storage = IndexStorage(default_clients, bucket, state_clients.account_id) if bucket else None
-    store = open_source(
-        event.ref.source,
-        state_clients,
-        state_bucket=event.state_bucket,
-        state_prefix=event.state_prefix or DEFAULT_PREFIX,
-        control_bucket=environment.control_bucket if environment else None,
-        control_clients=default_clients,
-        ownership=OwnershipOptions(storage=storage, timeout=FUNCTION_TIMEOUT),
-        # No deadline: the stack is checked for a deployment after the reads have ended.
-        rate_limiter=RateLimiter(share=BACKGROUND_SHARE * event.quota_share),
-    )
+    store = open_store(event, state_clients, default_clients, environment)
     if skipped := postpone_if_deploying(
         event, store.get_lock_status(event.ref).activity if event.touched else ""
     ):
@@ -171,6 +159,25 @@ def run_scan(
         unconfirmed_reverts=reverts,
         is_partial=bool(selector),
         ends=snapshots.ends,
+    )
+
+
+def open_store(
+    event: ScanEvent, state_clients: Clients, default_clients: Clients, environment: ScannerEnvironment | None
+) -> StackSource:
+    """Return the source of the event's stack. `default_clients` are those of the function's own role."""
+    bucket = environment.reports_bucket if environment else None
+    storage = IndexStorage(default_clients, bucket, state_clients.account_id) if bucket else None
+    return open_source(
+        event.ref.source,
+        state_clients,
+        state_bucket=event.state_bucket,
+        state_prefix=event.state_prefix or DEFAULT_PREFIX,
+        control_bucket=environment.control_bucket if environment else None,
+        control_clients=default_clients,
+        ownership=OwnershipOptions(storage=storage, timeout=FUNCTION_TIMEOUT),
+        # No deadline: the stack is checked for a deployment after the reads have ended.
+        rate_limiter=RateLimiter(share=BACKGROUND_SHARE * event.quota_share),
     )
 
 

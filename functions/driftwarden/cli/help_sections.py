@@ -12,7 +12,8 @@ import click
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Find drift": ("drift", "predeploy", "keep"),
     "Investigate": ("status", "explain", "history"),
-    "Use a deployment": ("init", "doctor", "scan", "revert", "ignore", "rules"),
+    "Respond": ("revert", "accept", "ignore", "scan"),
+    "Operate a deployment": ("init", "doctor", "rules"),
     "Reference and tools": ("permissions", "completion"),
 }
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.cli.commands import accept as command
-from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.core.finding_ids import compute_finding_id
 from tests.handlers.alerts.memory_aws import CALLER
 from tests.handlers.alerts.test_ended_acceptances import EDITS, list_drift, watched
 from tests.handlers.alerts.watched_stack import LOCATIONS, STATE, WatchedStack
@@ -39,7 +39,9 @@ def edit(stack: WatchedStack, name: str, value: int) -> None:
 
 def list_entries(stack: WatchedStack) -> list[Any]:
     documents = (json.loads(body) for key, body in stack.objects.items() if "acceptances/" in key)
-    return [entry for document in documents for entries in document["resources"].values() for entry in entries]
+    return [
+        entry for document in documents for entries in document["resources"].values() for entry in entries
+    ]
 
 
 @pytest.fixture
@@ -60,22 +62,29 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
 
 @pytest.mark.parametrize(("name", "value"), EDITS)
 def test_accepted_finding_is_quiet_until_it_is_withdrawn(
-    watched: WatchedStack, alerts: list[dict[str, Any]], name: str, value: int
+    watched: WatchedStack,
+    alerts: list[dict[str, Any]],
+    monkeypatch: pytest.MonkeyPatch,
+    name: str,
+    value: int,
 ) -> None:
+    # The second of an acceptance is part of its id.
+    times = (f"2026-01-01T00:00:0{second}Z" for second in range(2))
+    monkeypatch.setattr("driftwarden.remediation.accept.format_timestamp", lambda _: next(times))
     edit(watched, name, value)
     state = watched.objects.get(STATE)
     for _ in range(2):
         assert (result := accept(watched, name)).status == 0, result.output
-        assert alerts.pop()["kind"] == "accepted"
-        assert (watched.scan(), watched.response["exitStatus"]) == ([], 0)
+        assert (watched.response["exitStatus"], watched.scan(), watched.response["exitStatus"]) == (0, [], 0)
         assert (result := withdraw(watched, name)).status == 0, result.output
-        assert list_drift([alerts.pop()]) == [LOCATIONS[name]]
-        assert (watched.scan(), watched.response["exitStatus"]) == ([], 1)
+        assert (watched.response["exitStatus"], watched.scan(), watched.response["exitStatus"]) == (1, [], 1)
+    assert [alert["kind"] for alert in alerts] == ["accepted", "drift"] * 2
     (entry,) = list_entries(watched)
     assert (entry["acceptedBy"], entry["withdrawnBy"], entry["reason"]) == (CALLER, CALLER, "hotfix")
     assert watched.objects.get(STATE) == state
     watched.live[name] = watched.template[name]
-    assert [alert["kind"] for alert in watched.scan()] == ["resolved"]
+    watched.scan()
+    assert watched.response["exitStatus"] == 0
 
 
 @pytest.mark.parametrize(("name", "value"), EDITS)

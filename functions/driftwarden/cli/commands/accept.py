@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from driftwarden.cli.commands.scanner_data import add_snapshots, require_reports_bucket
-from driftwarden.cli.commands.session import CommandSession, load_ignore_rules
+from driftwarden.cli.commands.session import FAILED, CommandSession, load_ignore_rules
 from driftwarden.cli.commands.stored_finding import StoredFinding, find_stored_stack, load_stored_finding
 from driftwarden.cli.source_selection import locate_control_bucket, switch_source
 from driftwarden.cli.stack_search import StackSearch
@@ -40,7 +40,7 @@ class _AcceptCommand:
     stored: StoredFinding
     reports: ReportBucket | None
 
-    def accept(self, control: ControlStore) -> None:
+    def accept(self, control: ControlStore) -> int:
         proposal, tracked = self._propose(), self.stored.tracked
         finding, out = proposal.finding, self.session.out
         if tracked and tracked.digest != digest_live_value(finding.live):
@@ -51,13 +51,15 @@ class _AcceptCommand:
         entry = proposal.entry.model_copy(update={"accepted_by": self.session.clients.caller_arn})
         self._print_entry(finding.logical_id, entry)
         out.print_line(f"        {finding.severity.level}: {finding.severity.reason}")
-        if self._confirm("Accept this value? It stops alerting, and no revert undoes it."):
-            control.update_acceptances(self.stored.stack.ref, proposal.stack_arn, finding.logical_id, [entry])
-            out.print_line("✓ Accepted. The template is unchanged, so a deployment can overwrite the value.")
-            out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
-            self._scan()
+        if not self._confirm("Accept this value? It stops alerting, and no revert undoes it."):
+            return FAILED
+        control.update_acceptances(self.stored.stack.ref, proposal.stack_arn, finding.logical_id, [entry])
+        out.print_line("✓ Accepted. The template is unchanged, so a deployment can overwrite the value.")
+        out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
+        self._scan()
+        return 0
 
-    def withdraw(self, control: ControlStore) -> None:
+    def withdraw(self, control: ControlStore) -> int:
         document = control.load_acceptances(self.stored.stack.ref)
         logical_id, entry = self._find_entry(document)
         if entry.target == "snapshot" and has_masked(entry.previous):
@@ -67,12 +69,14 @@ class _AcceptCommand:
             )
         self._print_entry(logical_id, entry)
         self.session.out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
-        if self._confirm("Withdraw this acceptance? The finding alerts again, and can be reverted."):
-            now, caller = format_timestamp(datetime.now(UTC)), self.session.clients.caller_arn
-            entry = entry.model_copy(update={"withdrawn_at": now, "withdrawn_by": caller})
-            control.update_acceptances(self.stored.stack.ref, document.stack_arn, logical_id, [entry])
-            self.session.out.print_line("✓ Withdrawn.")
-            self._scan()
+        if not self._confirm("Withdraw this acceptance? The finding alerts again, and can be reverted."):
+            return FAILED
+        now, caller = format_timestamp(datetime.now(UTC)), self.session.clients.caller_arn
+        entry = entry.model_copy(update={"withdrawn_at": now, "withdrawn_by": caller})
+        control.update_acceptances(self.stored.stack.ref, document.stack_arn, logical_id, [entry])
+        self.session.out.print_line("✓ Withdrawn.")
+        self._scan()
+        return 0
 
     def open_store(self) -> ControlStore:
         """Return the store of the stack's acceptances. The control bucket has those of every account."""
@@ -148,7 +152,7 @@ class _AcceptCommand:
 
     def _confirm(self, question: str) -> bool:
         if not (is_confirmed := self.options["yes"] or self.session.out.confirm(question)):
-            self.session.out.print_line("Cancelled — nothing was changed.")
+            self.session.out.print_line("Nothing was changed.")
         return is_confirmed
 
     def _format_command(self, *arguments: str) -> str:
@@ -156,7 +160,10 @@ class _AcceptCommand:
 
 
 def run_accept(session: CommandSession, options: Mapping[str, Any]) -> int:
-    """Accept the finding `options["finding_id"]`, or withdraw its acceptance, and return exit code 0.
+    """Accept the finding `options["finding_id"]`, or withdraw its acceptance.
+
+    Returns:
+        Exit code 0, or 1 if the user declined.
 
     Raises:
         UsageError: There is no such finding or acceptance, or the value cannot be accepted.
@@ -175,5 +182,4 @@ def run_accept(session: CommandSession, options: Mapping[str, Any]) -> int:
     command = _AcceptCommand(session=session, options=options, stored=stored, reports=reports)
     control = command.open_store()
     _ = control.bucket  # Fail before the question, if there is no place for the acceptance.
-    (command.withdraw if options["withdraw"] else command.accept)(control)
-    return 0
+    return (command.withdraw if options["withdraw"] else command.accept)(control)

@@ -205,7 +205,7 @@ class AlertSummary:
             heading = [NextStep(f"These commands are for {first.id}")] if self.drift[1:] else []
             return (*heading, *commands.iter_alert_steps(first))
         if self.uncompared:
-            return [NextStep("Details, and how to acknowledge a gap", commands.format_drift())]
+            return [NextStep("Details", commands.format_stack_command("explain"))]
         if self.kind == "resolved" and not self.changes.suppressed:
             return [NextStep("No action is needed")]
         return [NextStep("Status", format_cli_command(commands.deployment, "status", self.document.stack))]
