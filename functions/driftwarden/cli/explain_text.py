@@ -133,9 +133,8 @@ def _list_next_steps(
     yield from _offer_keep(details, commands, findings)
     if findings:
         yield NextStep("Deploying the same template does not undo a change")
-    if findings and details.scanner and details.scanner.target:
-        command = format_cli_command(commands.deployment, "scan", details.scanner.target)
-        yield NextStep("To confirm the result now", command)
+    if findings and details.scanner:
+        yield NextStep("To confirm the result now", commands.format_stack_command("scan"))
     for resource in details.report.resources:
         if resource.cause is not None:
             reason = resource.reason.rstrip(".") or "scan again"

@@ -38,7 +38,7 @@ class SourceAdvice:
         expected: What the source's expected values are called.
         left_alone: Why a revert keeps the live values that the template omits.
         recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
-        other_account: How to address a stack in the member account `{account}`.
+        account_commands: The commands that need a role in the stack's own account.
         replace: What to do about a value that a revert cannot write.
         accept_prompt: Asks whether to accept `{count}` values of `{stack}`.
         accepted: Confirms that.
@@ -50,7 +50,7 @@ class SourceAdvice:
     recreate: str = _REMOVE_AND_ADD
     # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
     recreate_nested: str = _REMOVE_AND_ADD
-    other_account: str
+    account_commands: tuple[str, ...]
     replace: str
     accept_prompt: str
     accepted: str
@@ -62,7 +62,7 @@ SOURCE_ADVICE: Final = {
         left_alone="this resource has no observed-capture baseline",
         recreate="In the CDK app, run `cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the "
         "resource's aws:cdk:path), then `cdkd deploy {stack}`",
-        other_account="use account {account} instead",
+        account_commands=("drift", "accept", "ignore"),
         replace="change the property in the template and run `cdkd deploy --replace`, which may recreate the "
         "resource without its data",
         accept_prompt="Write {count} value(s) into the state of {stack}",
@@ -72,7 +72,7 @@ SOURCE_ADVICE: Final = {
         options=("--source", SourceKind.CLOUDFORMATION.value),
         expected="expected values",
         left_alone="the template omits some live values",
-        other_account="add --role-arn with a role in account {account}",
+        account_commands=("drift",),
         replace="change the property in the template and deploy, which may recreate the resource without "
         "its data",
         accept_prompt="Accept {count} value(s) of {stack}, without changing its template",

@@ -54,6 +54,7 @@ class StackCommands:
     deployment: str = DEFAULT_DEPLOYMENT
     ignores_undeclared: bool = False
     gate: str = ""
+    account: str = ""
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
@@ -63,7 +64,7 @@ class StackCommands:
         if scanner is None:
             return cls(ref, options)
         gate = scanner.deployment if scanner.has_gate else ""
-        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate)
+        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate, document.account)
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
@@ -144,6 +145,12 @@ class StackCommands:
         return format_cli_command(
             self.deployment, verb, finding.id, "--reason", _KEEP_REASONS[verb], *self.options
         )
+
+    def format_stack_command(self, verb: str) -> str:
+        """Return a `scan` or `explain` command that tells the stack from others of the same name."""
+        account = ("--account", self.account) if self.account else ()
+        location = (*account, "--stack-region", self.ref.region, "--source", self.ref.source.value)
+        return format_cli_command(self.deployment, verb, self.ref.name, *location)
 
     def format_drift(self, *arguments: str) -> str:
         """Return a `drift` command that compares as the scanner does."""

@@ -16,14 +16,14 @@ from driftwarden.cli.explain_text import ResourceDetails, format_explanation
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.source_selection import switch_source
 from driftwarden.cli.stack_search import StackSearch, identifies_stack
-from driftwarden.core.advice import DEFAULT_DEPLOYMENT, SOURCE_ADVICE
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, UsageError
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, ReadError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.model import NotComparedCause, StackId, StackRef
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.evidence import digest_live_value
@@ -119,8 +119,7 @@ def _open_stack(
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
         raise UsageError("The finding is about a scan, not about a resource.")
     if stack.account != session.clients.account_id:
-        advice = SOURCE_ADVICE[stack.source].other_account.format(account=stack.account)
-        raise ConfigurationError(f"To read the stack, or to use `drift` on it, {advice}.")
+        raise ConfigurationError(f"For live values, add --role-arn with a role in account {stack.account}.")
     if is_finding_id(options["target"]):
         options = {**options, **stored.state_options}
     return switch_source(session, stack.source, options)
@@ -132,6 +131,9 @@ def _scan(
     state = session.store.load(ref)
     record = inspect.get_readable_resource(state, name)
     scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
+    (resource,) = scan.report.resources
+    if resource.cause is NotComparedCause.READ_FAILED and stored.finding and not scan.report.findings:
+        raise ReadError(resource.reason)
     attributor = Attributor(state=state, findings=scan.report.findings, clients=session.clients)
     history, now = stored.history, format_timestamp(datetime.now(UTC))
     tracked = {history.get_id(item): item for item in history.open_findings} if history else {}
@@ -146,7 +148,6 @@ def _scan(
             if item and item.who and is_same
             else attributor.find_author(finding, *window, session.redactor.sanitize_text)
         )
-    (resource,) = scan.report.resources
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     return ResourceDetails(
         report=replace(scan.report, resources=(replace(resource, physical_id=physical_id),)),

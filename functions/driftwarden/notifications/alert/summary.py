@@ -191,15 +191,17 @@ class AlertSummary:
         document, scanner = self.document, self.document.scanner
         if scanner and scanner.account != document.account and any(step.command for step in steps):
             text = f"Run these in account {scanner.account}"
-            if self.drift or self.uncompared:
-                advice = SOURCE_ADVICE[document.source].other_account.format(account=document.account)
-                text += f". For `drift` and `explain`, {advice}"
+            printed = {step.command.split()[1] for step in steps if step.command}
+            if names := [name for name in SOURCE_ADVICE[document.source].account_commands if name in printed]:
+                text += (
+                    f". For `{'`, `'.join(names)}`, add --role-arn with a role in account {document.account}"
+                )
             steps.append(NextStep(text))
         return list(map(str, steps))
 
     def _iter_steps(self, commands: StackCommands) -> Iterable[NextStep]:
         if self.document.error:
-            return self._iter_failure_steps()
+            return self._iter_failure_steps(commands)
         if self.drift:
             first = self.drift[0]
             heading = [NextStep(f"These commands are for {first.id}")] if self.drift[1:] else []
@@ -210,14 +212,13 @@ class AlertSummary:
             return [NextStep("No action is needed")]
         return [NextStep("Status", format_cli_command(commands.deployment, "status", self.document.stack))]
 
-    def _iter_failure_steps(self) -> Iterator[NextStep]:
-        document, scanner = self.document, self.document.scanner
+    def _iter_failure_steps(self, commands: StackCommands) -> Iterator[NextStep]:
+        document = self.document
         if document.is_state_missing and (advice := get_installation().advise("remove any entry for it")):
             yield NextStep(f"If the stack is gone for good, {advice}")
         if not document.destroyed:
             yield NextStep(f"The scanner's log has the details under {document.scan_id}")
-        if scanner and scanner.target and not document.destroyed:
-            yield NextStep("Scan again", format_cli_command(scanner.deployment, "scan", scanner.target))
+            yield NextStep("Scan again", commands.format_stack_command("scan"))
 
 
 def _format_name(item: TrackedFinding | ResourceResult) -> str:
