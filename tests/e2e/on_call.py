@@ -54,7 +54,7 @@ class Person:
 
 
 def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
-    """Edit the queue of `Billing`, run every command of the alert, and return the id of the requested plan."""
+    """Edit the queue of `Billing`, run each command of the alert, and return the requested plan's id."""
     viewer, responder = Person.create(gate, "Viewer"), Person.create(gate, "Responder")
     option = ("--deployment", deployment)
     gate.emulator.client("sqs").set_queue_attributes(QueueUrl=queue, Attributes={"DelaySeconds": "9"})
@@ -72,7 +72,7 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
         explained = person.run(*find_command(alert, "explain"), denied=("cloudformation:DescribeStacks",))
         assert "DelaySeconds: 1 -> 9" in explained.out
         assert len(explained.err.splitlines()) <= 2, explained.err
-    assert "DelaySeconds" in viewer.run("explain", "Billing", *option).out
+    assert "Alerted at" in viewer.run("explain", "Billing", *option).out
     assert "DelaySeconds" in viewer.run("history", "Billing", *option).out
     for verb in ("accept", "ignore"):
         command = find_command(alert, verb)

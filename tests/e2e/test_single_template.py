@@ -13,10 +13,10 @@ from infra.template.build import TEMPLATE_FILE, write_template
 from infra.template.grants import CODE_BUCKET_PREFIX
 from tests.e2e import migration
 from tests.e2e.assembly import create_stack
-from tests.e2e.change_events import build_change_event, send_change_event
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.gate import GateDriver
+from tests.e2e.on_call import respond_to_alert
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
@@ -118,21 +118,15 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> N
         cloudformation = emulator.client("cloudformation")
         (resource,) = cloudformation.list_stack_resources(StackName="Billing")["StackResourceSummaries"]
         queue = resource["PhysicalResourceId"]
-        sqs.set_queue_attributes(QueueUrl=queue, Attributes={"DelaySeconds": "9"})
-        event = build_change_event("sqs", "SetQueueAttributes", {"queueUrl": queue})
-        send_change_event(emulator, event, deployment=STACK)
-        assert f"--deployment {STACK}" in gate.deployment.wait_for_alerts({"Billing"})["Billing"].raw
-        assert "DelaySeconds" in run("status", "Billing").out
-        assert "1 resource drifted" in run("scan", "Billing").out
-        assert "Alerted at" in run("explain", "Billing").out
+        plan_id = respond_to_alert(gate, STACK, queue)
         doctor = run("doctor")
         assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
-        pending = gate.open("Billing")
-        approval = run("revert", "approve", pending.plan_id, "--reason", "reviewed")
+        (execution,) = (arn for arn in list_running_executions(emulator) if f"-run:{plan_id}" in arn)
+        approval = run("revert", "approve", plan_id, "--reason", "reviewed")
         assert approval.status == 0, approval.output
-        assert gate.wait_for_execution(pending.execution)["status"] == "SUCCEEDED"
+        assert gate.wait_for_execution(execution)["status"] == "SUCCEEDED"
         assert (
             sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["All"])["Attributes"]["DelaySeconds"]
             == "1"
