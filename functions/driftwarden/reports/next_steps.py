@@ -47,6 +47,7 @@ class StackCommands:
     """Builds the CLI commands for one stack.
 
     `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
+    `account` is set if a scanner watches the stack.
     """
 
     ref: StackRef
@@ -130,6 +131,8 @@ class StackCommands:
         if not finding.path:
             return
         yield NextStep("To keep it, update the app and deploy, or run", self._format_keep("accept", finding))
+        if self.account:  # `ignore` needs the results of a scanner.
+            yield NextStep("If a tool keeps making this change", self._format_keep("ignore", finding))
         # A report cannot tell a mask in the state from a value that the scan redacted.
         if finding.expected == MASK:
             yield NextStep(
