@@ -341,7 +341,6 @@ def _describe_scanner(event: ScanEvent, environment: ScannerEnvironment) -> Scan
         deployment=environment.deployment,
         account=account,
         region=region,
-        target=event.scan_target,
         has_gate=event.has_gate and event.source in event.revert_sources,
         ignores_undeclared=event.undeclared == "ignore",
         interval_minutes=max(event.scan_interval_minutes, 24 * 60 if event.has_events else 0),

@@ -90,12 +90,12 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
     gate.deployment.scan("Network")
     alert = receive_alert(gate, "Network", "drift")
-    assert [command[0] for command in extract_commands(alert)] == ["revert", "drift", "explain"]
+    assert [command[0] for command in extract_commands(alert)] == ["revert", "accept", "ignore", "explain"]
 
     run(gate, run(gate, alert, "explain"), "--revert", "--yes")
     assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
     iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
-    run(gate, alert, "--accept", "--yes")
+    run(gate, alert, "accept", "--yes")
     gate.deployment.scan("Network")
     accepted = receive_alert(gate, "Network", "accepted")
     assert "CRITICAL, not fixed" in accepted
@@ -121,17 +121,17 @@ def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver
     }
     functions.create_function(**properties, Code={"ZipFile": zip_code("1")})
     record(gate, "Archive", "AWS::Lambda::Function", "worker", **properties)
-    run(gate, incomplete, "drift")
+    run(gate, incomplete, "explain")
     run(gate, failed, "scan")
     assert extract_commands(receive_alert(gate, "Archive", "resolved")) == []
 
     functions.update_function_code(FunctionName="worker", ZipFile=zip_code("2"))
     gate.deployment.scan("Archive")
     alert = receive_alert(gate, "Archive", "drift")
-    assert [command[0] for command in extract_commands(alert)] == ["drift", "explain"]
+    assert [command[0] for command in extract_commands(alert)] == ["accept", "ignore", "explain"]
     explanation = run(gate, alert, "explain")
     assert all(text in explanation for text in ("changed since the snapshot", "CodeSha256: new since"))
-    run(gate, alert, "--accept", "--yes")
+    run(gate, alert, "accept", "--yes")
     run(gate, failed, "scan")
     receive_alert(gate, "Archive", "accepted")
 

@@ -37,9 +37,7 @@ def scan_for_email(stack: ShopStack, **event: Any) -> str:
     return build_first_alert(ScanReport.model_validate(stack.scan(**event))).text
 
 
-@pytest.mark.parametrize(
-    ("action", "is_alert"), [("--accept", True), ("--revert", True), ("--revert", False)]
-)
+@pytest.mark.parametrize(("action", "is_alert"), [("accept", True), ("--revert", True), ("--revert", False)])
 def test_command_of_each_finding_ends_only_that_finding(
     action: str, is_alert: bool, harness: Any, queue: ShopStack
 ) -> None:
@@ -79,7 +77,7 @@ def test_replaced_code_can_be_explained_and_accepted_but_not_reverted(
         patch.delenv("REPORTS_BUCKET")
         blind = run("explain", "Shop", "Worker")
     assert ("were not checked" in blind.out, "No action" in blind.out) == (True, False)
-    invoke(*find_command(text, "--accept"), "--yes")
+    invoke(*find_command(text, "accept"), "--yes")
     assert get_changes(shop.scan()) == {}
     assert "are suppressed" in run("explain", "Shop", "Worker").out
 
@@ -92,7 +90,7 @@ def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
     for name, value in {"DEPLOYMENT": "Staging", "HAS_GATE": "true", "SCAN_TARGET": "Shop"}.items():
         monkeypatch.setenv(name, value)
     commands = extract_commands(scan_for_email(queue))
-    assert [command[0] for command in commands] == ["revert", "drift", "explain"]
+    assert [command[0] for command in commands] == ["revert", "accept", "ignore", "explain"]
     assert all(command[-2:] == ["--deployment", "Staging"] for command in commands)
 
 
@@ -106,11 +104,10 @@ def test_local_html_report_offers_the_gate_of_the_deployed_scanner(
     assert "revert request" in drift("--format", "html").out
 
 
-def test_accept_command_asks_for_the_reason(queue: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_drift_accept_asks_for_the_reason(queue: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
     edit(queue, VisibilityTimeout=5)
-    command = find_command(scan_for_email(queue), "--accept")
     monkeypatch.setattr("sys.stdin", Mock(isatty=lambda: True, readline=Mock(side_effect=["y\n", "tuned\n"])))
-    assert invoke(*command).status == 0
+    assert drift("--accept").status == 0
     assert [finding["suppression"]["reason"] for finding in queue.scan()["findings"]] == ["tuned"]
 
 

@@ -99,7 +99,20 @@ def program() -> None:
     """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
 
 
-for command in (init, scan, doctor, predeploy, keep, revert, rules, accept, ignore, history, status, completion):
+for command in (
+    init,
+    scan,
+    doctor,
+    predeploy,
+    keep,
+    revert,
+    rules,
+    accept,
+    ignore,
+    history,
+    status,
+    completion,
+):
     program.add_command(command)
 
 

@@ -40,14 +40,12 @@ class ToolInfo(ExtensibleModel):
 class ScannerInfo(ExtensibleModel):
     """The deployment and settings of the scanner, from which the suggested CLI commands are built.
 
-    `target` is the stack name for `driftwarden scan`. It is empty for the scanner of a fleet.
     `intervalMinutes` is the longest scheduled time between two full scans; 0 if unknown.
     """
 
     deployment: str = DEFAULT_DEPLOYMENT
     account: str = ""
     region: str = ""
-    target: str = ""
     has_gate: bool = False
     ignores_undeclared: bool = False
     interval_minutes: int = 0

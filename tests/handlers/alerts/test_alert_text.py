@@ -125,7 +125,7 @@ def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedSta
 
 
 def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedStack) -> None:
-    command = find_command(scan(stack)[2], "--accept")
+    command = find_command(scan(stack)[2], "accept")
     assert invoke_cli_without_capsys(*command, "--control-bucket", "control", "-y").status == 0
     stack.live["Queue"] = 5
     stack.scan()

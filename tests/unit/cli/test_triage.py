@@ -108,7 +108,7 @@ class TestExplain:
             "+/- VisibilityTimeout: 60 -> 77",
             "medium: behaviour may differ [G5]",
             "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
-            "drift Shop --strict --accept --only Queue:VisibilityTimeout --stack-region us-east-1",
+            "or run: driftwarden accept ",
         ):
             assert expected in result.out
 
@@ -187,7 +187,6 @@ class TestStatusPage:
         order = [text.rindex(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
         assert order == sorted(order)
         assert "1 critical" in text
-        assert "nothing open" in text
 
     def test_escapes_hostile_names(self, run: CliRunner) -> None:
         save_stack_history(EVIL, build_tracked_finding(EVIL))

@@ -83,7 +83,8 @@ class TestDrift:
         ]
         assert [command[0] for command in extract_commands(notification.text)] == [
             "drift",
-            "drift",
+            "accept",
+            "ignore",
             "explain",
         ]
         assert notification.text.count("https://") == 1

@@ -224,6 +224,7 @@ def test_only_known_modules_write_into_the_state_bucket() -> None:
     assert users == {
         "state/acceptances.py",
         "state/bucket.py",
+        "state/control.py",  # The rule file, with what a person wrote or a redacted report shows.
         "state/lock.py",
         "state/ownership/storage.py",
         "state/store.py",

@@ -8,6 +8,7 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
@@ -68,10 +69,11 @@ def test_fields_have_labels_and_cells_have_headings(scan: ScanReport) -> None:
 
 def test_every_finding_has_a_next_step(scan: ScanReport) -> None:
     url, topic, timeout, tags = render(scan).split('aria-label="Next steps"')[1:]
-    assert "--revert --only Url:AuthType" in url
+    ids = {finding.logical_id + format_path(finding.path): finding.id for finding in scan.findings}
+    assert f"--revert --only {ids['UrlAuthType']}" in url
     assert "cdkd orphan" in topic
-    assert "--accept --only Orders:VisibilityTimeout" in timeout
-    assert "--only Orders:Tags" in tags
+    assert f"accept {ids['OrdersVisibilityTimeout']} --reason" in timeout
+    assert "To undo Orders:Tags" in tags
 
 
 @pytest.mark.parametrize(
