@@ -187,6 +187,7 @@ class TestStatusPage:
         order = [text.rindex(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
         assert order == sorted(order)
         assert "1 critical" in text
+        assert "none open" in text
 
     def test_escapes_hostile_names(self, run: CliRunner) -> None:
         save_stack_history(EVIL, build_tracked_finding(EVIL))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
@@ -68,11 +68,12 @@ def test_fields_have_labels_and_cells_have_headings(scan: ScanReport) -> None:
 
 
 def test_every_finding_has_a_next_step(scan: ScanReport) -> None:
-    url, topic, timeout, tags = render(scan).split('aria-label="Next steps"')[1:]
-    ids = {finding.logical_id + format_path(finding.path): finding.id for finding in scan.findings}
-    assert f"--revert --only {ids['UrlAuthType']}" in url
+    findings = [replace(item, id=f"{item.logical_id}-id") for item in scan.findings]
+    page = render(scan.model_copy(update={"findings": findings}))
+    url, topic, timeout, tags = page.split('aria-label="Next steps"')[1:]
+    assert "--revert --only Url-id" in url
     assert "cdkd orphan" in topic
-    assert f"accept {ids['OrdersVisibilityTimeout']} --reason" in timeout
+    assert "accept Orders-id --reason" in timeout
     assert "To undo Orders:Tags" in tags
 
 
