@@ -7,14 +7,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 from functools import cache, partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.sender import MessageSender
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport, StackRow
@@ -24,7 +24,13 @@ from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.alert_policy import ReminderPeriod, iter_reminders
+from driftwarden.reports.history.alert_policy import (
+    FLEET_INTERVALS,
+    ReminderIntervals,
+    ReminderPeriod,
+    get_fleet_interval,
+    iter_reminders,
+)
 from driftwarden.reports.history.model import FindingHistory, FindingState
 from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path, parse_stack_key
 
@@ -35,6 +41,14 @@ _INVENTORY_NOTES: Final = (
     "A stack's own custom resources and tools often make such changes. Check before you undo one.",
     "These findings stay open. Until a value changes, it appears only in a weekly reminder.",
 )
+
+
+class _ReminderSchedule(NamedTuple):
+    """The arguments of `AlertState.find_due_reminder` for one run, and the intervals of the rule file."""
+
+    now: str
+    tolerance: timedelta
+    intervals: ReminderIntervals
 
 
 def send_alerts(
@@ -81,7 +95,12 @@ def send_alerts(
         sender.record_sent([update for update in updates if _is_announced(update)], "cause")
         for message in _build_messages([u for u in updates if not _is_announced(u)], initial, owners):
             sender.send(message)
-        state = _send_reminders(sender, state, rows, owners, format_timestamp(now), event.interval_minutes)
+        schedule = _ReminderSchedule(
+            now=format_timestamp(now),
+            tolerance=timedelta(minutes=min(event.interval_minutes, 24 * 60) / 2),
+            intervals=inventory.reminders,
+        )
+        state = _send_reminders(sender, state, rows, owners, schedule)
     pending = (row for row in initial if row.resources is None or row.stack_id in sender.unsent)
     update = {
         "initial_stacks": [build_stack_path(row.stack_id) for row in pending],
@@ -144,27 +163,39 @@ def _send_reminders(
     state: AlertState,
     rows: Sequence[StackRow],
     owners: Mapping[StackId, str],
-    now: str,
-    interval_minutes: int,
+    schedule: _ReminderSchedule,
 ) -> AlertState:
-    tolerance = timedelta(minutes=min(interval_minutes, 24 * 60) / 2)
+    now, tolerance, intervals = schedule
+    get_interval = partial(get_fleet_interval, reminders=intervals)
     by_owner = group_by((row for row in rows if row.alerted_at), lambda row: owners[row.stack_id])
     for owner, own in by_owner.items():
-        if not state.find_due_reminder(
-            owner, (p for row in own for p in row.alerted_at.items()), now, tolerance
-        ):
+        earliest = (
+            (period, at, get_interval(level, period))
+            for row in own
+            for period, at in row.alerted_at.items()
+            for level in {finding.severity for finding in row.findings}
+            if period == "weekly" or level.is_at_least(SeverityLevel.HIGH)
+        )
+        if not state.find_due_reminder(owner, earliest, now, tolerance):
             continue
         # The rows do not show what this run has just alerted.
         histories = sender.load_histories([row.stack_id for row in own])
-        times = ((period, at) for history in histories for _, period, at in iter_reminders(history))
+        reminded = (entry for history in histories for entry in iter_reminders(history))
+        times = ((period, at, get_interval(finding.level, period)) for finding, period, at in reminded)
         if (period := state.find_due_reminder(owner, times, now, tolerance)) and sender.publish(
-            _build_reminder(owner, period, histories)
+            _build_reminder(
+                owner, period, histories, "Reminder" if intervals else f"{period.capitalize()} reminder"
+            )
         ):
-            state = state.mark_reminded(owner, period, now)
+            state = state.mark_reminded(
+                owner, period, now, max(*FLEET_INTERVALS.values(), *intervals.values())
+            )
     return state
 
 
-def _build_reminder(owner: str, period: ReminderPeriod, histories: Collection[FindingHistory]) -> Message:
+def _build_reminder(
+    owner: str, period: ReminderPeriod, histories: Collection[FindingHistory], title: str
+) -> Message:
     findings = [
         (history, finding)
         for history in histories
@@ -172,5 +203,5 @@ def _build_reminder(owner: str, period: ReminderPeriod, histories: Collection[Fi
         if period == "weekly" or not finding.is_in_inventory
     ]
     levels, oldest = format_levels(f.level for _, f in findings), min(f.first_seen for _, f in findings)
-    introduction = f"{period.capitalize()} reminder. Still open: {levels}. The oldest is from {oldest[:10]}."
+    introduction = f"{title}. Still open: {levels}. The oldest is from {oldest[:10]}."
     return Message(owner, "reminder", [Update(history, f, f) for history, f in findings], (introduction,))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import timedelta
-from typing import Final, Literal, Self
+from typing import Literal, Self
 
 from pydantic import Field
 
@@ -12,10 +12,8 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.fleet.inventory import StackInventory
-from driftwarden.reports.history.alert_policy import ReminderPeriod
+from driftwarden.reports.history.alert_policy import FLEET_INTERVALS, ReminderPeriod
 from driftwarden.reports.storage.keys import build_stack_path
-
-_INTERVALS: Final[dict[ReminderPeriod, timedelta]] = {"weekly": timedelta(days=7), "daily": timedelta(days=1)}
 
 
 class AlertState(VersionedModel):
@@ -47,38 +45,46 @@ class AlertState(VersionedModel):
         return self.model_copy(update={"accounts": sorted({*self.accounts, *new}), "initial_stacks": initial})
 
     def find_due_reminder(
-        self, owner: str, alerted: Iterable[tuple[ReminderPeriod, str]], now: str, tolerance: timedelta
+        self,
+        owner: str,
+        alerted: Iterable[tuple[ReminderPeriod, str, timedelta]],
+        now: str,
+        tolerance: timedelta,
     ) -> ReminderPeriod | None:
-        """Return the reminder that is due for an owner, who gets at most one a day.
+        """Return the reminder that is due for an owner, who gets at most one a day by default.
 
         Args:
             owner: The owner.
-            alerted: The period and the time of the last alert of each open finding.
+            alerted: The period, the time of the last alert and the interval of each open finding.
             now: Current time (ISO 8601).
             tolerance: How early a reminder may follow the previous one. Runs do not start at exact times.
         """
 
-        def is_free(period: ReminderPeriod) -> bool:
+        def is_free(period: ReminderPeriod, interval: timedelta) -> bool:
             last = self.reminded_at.get(period, {}).get(owner)
-            return not last or has_elapsed(last, now, _INTERVALS[period] - tolerance)
+            return not last or has_elapsed(last, now, interval - tolerance)
 
-        times = list(alerted)
-        for period, interval in _INTERVALS.items() if is_free("daily") else ():
-            if is_free(period) and any(
-                has_elapsed(at, now, interval) for own, at in times if period in (own, "weekly")
-            ):
-                return period
-        return None
+        def is_due(period: ReminderPeriod, alerted_at: str, interval: timedelta) -> bool:
+            pause = min(interval, FLEET_INTERVALS["daily"])
+            return (
+                is_free("daily", pause)
+                and is_free(period, interval)
+                and has_elapsed(alerted_at, now, interval)
+            )
 
-    def mark_reminded(self, owner: str, period: ReminderPeriod, now: str) -> Self:
-        """Return the state with a reminder recorded. Times that no longer delay one are dropped."""
+        times, week = list(alerted), FLEET_INTERVALS["weekly"]
+        # A finding of the daily reminder is in the weekly one too.
+        if any(is_due("weekly", at, gap if own == "weekly" else max(gap, week)) for own, at, gap in times):
+            return "weekly"
+        return "daily" if any(is_due(own, at, gap) for own, at, gap in times if own == "daily") else None
+
+    def mark_reminded(self, owner: str, period: ReminderPeriod, now: str, longest: timedelta) -> Self:
+        """Return the state with a reminder recorded. Times older than the `longest` interval are dropped."""
         reminded = {
             name: {
-                o: at
-                for o, at in self.reminded_at.get(name, {}).items()
-                if not has_elapsed(at, now, interval)
+                o: at for o, at in self.reminded_at.get(name, {}).items() if not has_elapsed(at, now, longest)
             }
             | ({owner: now} if name in (period, "daily") else {})
-            for name, interval in _INTERVALS.items()
+            for name in FLEET_INTERVALS
         }
         return self.model_copy(update={"reminded_at": reminded})

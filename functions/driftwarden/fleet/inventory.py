@@ -15,7 +15,7 @@ from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.fleet.listing import StackListing, is_valid_ref
 from driftwarden.fleet.marks import RegionMarks
@@ -101,6 +101,7 @@ class StackInventory(VersionedModel):
         marks: What event history has shown, for each account and region.
         global_regions: The regions that log the global services of each account's stacks.
         exclusions: Those that the last run applied.
+        reminder_seconds: The reminder intervals that the rule file set then.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
         listed_at: When the last run discovered the stacks; empty if an earlier release did.
         selection: The fleet's `source`, `include` and `regions` in that run.
@@ -119,10 +120,16 @@ class StackInventory(VersionedModel):
     marks: list[RegionMarks] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
     exclusions: list[Exclusion] = Field(default=[])
+    reminder_seconds: dict[SeverityLevel, int] = Field(default={})
     excluded: list[FleetMember] = Field(default=[])
     listed_at: Timestamp | Literal[""] = ""
     selection: dict[str, Any] = Field(default={})
     local_settings: dict[str, Any] = Field(default={})
+
+    @property
+    def reminders(self) -> dict[SeverityLevel, timedelta]:
+        """`reminder_seconds` as intervals."""
+        return {level: timedelta(seconds=seconds) for level, seconds in self.reminder_seconds.items()}
 
     def mark_alerted(self) -> Self:
         """Return a copy in which no alert is due."""

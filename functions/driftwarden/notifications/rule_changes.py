@@ -238,7 +238,7 @@ def _iter_reminder_notices(*settings: Mapping[SeverityLevel, int]) -> Iterator[N
     for level, default in REMINDER_INTERVALS.items():
         old, new = (seconds.get(level, default.total_seconds()) / 3600 for seconds in settings)
         if new > old:
-            text = f"{level} findings of listed stacks, from {round(old, 2):,g} to {round(new, 2):,g} hours"
+            text = f"{level} findings, from {round(old, 2):,g} to {round(new, 2):,g} hours"
             severity = SeverityLevel.HIGH if level.is_at_least(SeverityLevel.HIGH) else SeverityLevel.LOW
             yield _build_notice("Longer reminder interval", text, severity)
 

@@ -436,6 +436,25 @@ class TestReminders:
         fleet.run()
         assert fleet.count_reminders(days[-1]) == days
 
+    @pytest.mark.parametrize(
+        ("setting", "values", "hours"),
+        [
+            ('critical = "4h"', {"Policy": PUBLIC}, 4),
+            ('critical = "10d"', {"Policy": PUBLIC}, 240),
+            ('medium = "2d"', {"DelaySeconds": 5}, 48),
+            ('critical = "4h"', {"DelaySeconds": 5}, 168),
+        ],
+    )
+    def test_rule_file_sets_the_interval(
+        self, fleet: Shops, setting: str, values: dict[str, Any], hours: int
+    ) -> None:
+        fleet.account.objects["ignore.toml"] = f"[reminders]\n{setting}\n".encode()
+        fleet.edit("Shop0", "Shop1", **values)
+        fleet.run()
+        for _ in range(2):
+            assert fleet.run(hours - 1) == []
+            assert [alert["grouping"] for alert in fleet.run(1.1)] == ["reminder"]
+
     def test_reminder_needs_no_scan(self, fleet: Shops) -> None:
         fleet.edit("Shop0", Policy=PUBLIC)
         fleet.run()

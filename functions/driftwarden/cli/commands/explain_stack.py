@@ -134,7 +134,11 @@ def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: Fin
 def _load_sender(watched: WatchedStacks, stack: StackId, fleet: str) -> AlertSender:
     if fleet:
         state = watched.reports.load(build_fleet_key(fleet, "alerts.json"), AlertState) or AlertState()
-        return AlertSender(fleet=fleet, has_failed=build_stack_path(stack) in state.unsent_stacks)
+        inventory = watched.inventories[fleet]
+        has_failed = build_stack_path(stack) in state.unsent_stacks
+        return AlertSender(
+            fleet=fleet, has_failed=has_failed, reminders=inventory.reminders if inventory else None
+        )
     if watched.deployment is None:
         return AlertSender()
     control = open_control_store(

@@ -132,15 +132,13 @@ def _parse(session: CommandSession, body: bytes, file: Path, options: Mapping[st
 def _check_listed_stacks(
     session: CommandSession, file: RuleFile, options: Mapping[str, Any]
 ) -> Iterator[str]:
-    """Yield a warning for each setting that does less than it says. Without a deployment, yield none."""
-    if not (file.exclusions or file.reminders) or options["control_bucket"]:
+    """Yield a warning for each exclusion that matches a listed stack. Without a deployment, yield none."""
+    if not file.exclusions or options["control_bucket"]:
         return
     listed = session.deployments.find(options["deployment"]).list_targets(StackScanTarget)
     for exclusion in file.exclusions:
         if names := sorted({target.name for target in listed if exclusion.matches(target.stack_id)}):
             yield f"listed stacks cannot be excluded, so {exclusion.scope} does not cover {', '.join(names)}."
-    if file.reminders and not listed:
-        yield "[reminders] has no effect: it applies to listed stacks. A fleet reminds daily or weekly."
 
 
 def _get_kind(options: Mapping[str, Any]) -> SourceKind:

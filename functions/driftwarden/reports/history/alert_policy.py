@@ -40,6 +40,10 @@ REMINDER_INTERVALS: Final[ReminderIntervals] = {
 NO_REMINDERS: Final[ReminderIntervals] = dict.fromkeys(SeverityLevel, timedelta.max)
 """For the stacks of a fleet, which sends one reminder per owner instead (see `iter_reminders`)."""
 ReminderPeriod: TypeAlias = Literal["daily", "weekly"]
+FLEET_INTERVALS: Final[Mapping[ReminderPeriod, timedelta]] = {
+    "daily": timedelta(days=1),
+    "weekly": timedelta(days=7),
+}
 MAX_DEFERRAL: Final = timedelta(hours=1)
 """Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
 
@@ -188,6 +192,16 @@ def find_unsent_changes(history: FindingHistory) -> AlertableChanges:
         deploying=history.deferred_since is not None,
         is_in_scope=is_in_scope,
     )
+
+
+def get_fleet_interval(
+    level: SeverityLevel, period: ReminderPeriod, reminders: ReminderIntervals
+) -> timedelta:
+    """Return the time between a fleet's reminders of a finding. `reminders` are those of the rule file."""
+    interval = reminders.get(level, FLEET_INTERVALS[period])
+    # Only the findings of a fleet's first inventory are severe and weekly. They stay at most that frequent.
+    is_in_inventory = period == "weekly" and level.is_at_least(SeverityLevel.HIGH)
+    return max(interval, FLEET_INTERVALS[period]) if is_in_inventory else interval
 
 
 def iter_reminders(history: FindingHistory) -> Iterator[tuple[TrackedFinding, ReminderPeriod, str]]:

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.reports.history.alert_policy import (
+    FLEET_INTERVALS,
     REMINDER_INTERVALS,
     ReminderIntervals,
+    ReminderPeriod,
     find_unsent_changes,
+    get_fleet_interval,
     iter_reminders,
 )
 from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
@@ -25,7 +29,7 @@ class AlertSender:
     Attributes:
         fleet: The name of its fleet; empty for the scanner of a listed stack.
         has_failed: The fleet's last run could not send them.
-        reminders: The intervals of the rule file, which only listed stacks use; None if they are unknown.
+        reminders: The intervals of the rule file; None if they are unknown.
     """
 
     fleet: str = ""
@@ -93,9 +97,14 @@ def _explain_deferred(finding: TrackedFinding) -> str:
     return f"The alert is held for up to an hour, because a deployment of {stack} may explain the change."
 
 
-def _explain_reminder(finding: TrackedFinding, period: str, alerted_at: str, sender: AlertSender) -> str:
+def _explain_reminder(
+    finding: TrackedFinding, period: ReminderPeriod, alerted_at: str, sender: AlertSender
+) -> str:
     if sender.fleet:
-        return f"It is in the fleet's {period} reminder."
+        interval = get_fleet_interval(finding.level, period, sender.reminders or {})
+        if interval == FLEET_INTERVALS[period]:
+            return f"It is in the fleet's {period} reminder."
+        return f"The rule file has the fleet remind of it every {interval / timedelta(hours=1):,g} hour(s)."
     due = parse_timestamp(alerted_at) + {**REMINDER_INTERVALS, **(sender.reminders or {})}[finding.level]
     condition = ", unless the rule file changes that" if sender.reminders is None else ""
     return f"Next reminder: the first scan after {format_timestamp(due)}{condition}."

@@ -1,4 +1,4 @@
-"""Announces the exclusions of the rule file, and returns those that a run applies.
+"""Announces the exclusions and reminder intervals of the rule file, and returns those that a run applies.
 
 Only discovery applies an exclusion, and only once its announcement is queued. An exclusion that is added and
 removed between two runs therefore stops no scan.
@@ -24,13 +24,14 @@ from driftwarden.state.control import open_control_store
 from runtime.function import logger, redactor, report_missing_subscriber
 
 
-def load_exclusions(
+def load_run_settings(
     event: FleetEvent, environment: FleetEnvironment, previous: StackInventory
-) -> list[Exclusion]:
-    """Return the exclusions in force, with redacted reasons. After an error, they are the previous run's."""
+) -> tuple[list[Exclusion], dict[SeverityLevel, int]]:
+    """Return the redacted exclusions and the reminder seconds. After an error, the previous ones stay."""
     if not environment.control_bucket:
-        return []
-    clients, bucket, exclusions = get_default_clients(), environment.open_bucket(), previous.exclusions
+        return [], {}
+    clients, bucket = get_default_clients(), environment.open_bucket()
+    settings = previous.exclusions, previous.reminder_seconds
     announcer = RuleChangeAnnouncer(
         clients=clients,
         bucket=bucket,
@@ -44,13 +45,13 @@ def load_exclusions(
     )
     try:
         record, notices = announcer.claim(announcer.control.load_rule_file())
-        exclusions = record.exclusions
+        settings = record.exclusions, record.reminder_seconds
         if notices:
             with report_missing_subscriber(environment.deployment):
                 announcer.send(notices)
     except DriftwardenError as error:
         logger.error("The next run checks the exclusions again: %s", error)
-    return exclusions
+    return settings
 
 
 def _rate_exclusion(
