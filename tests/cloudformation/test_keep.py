@@ -126,6 +126,18 @@ def test_diff_is_printed_and_written_only_on_request(account: Account, tmp_path:
     assert account.run(*command).out.startswith("already declared: Jobs:VisibilityTimeout")
 
 
+def test_accepted_edit_is_kept_and_an_ignored_one_only_if_named(shop: Shop) -> None:
+    shop.account.install_driftwarden()
+    shop.deploy(queue("DelaySeconds: 5", "VisibilityTimeout: 30"))
+    shop.edit("Jobs", {"VisibilityTimeout": 90})
+    assert shop.account.run("drift", "Shop", "--accept", "--yes").status == 0
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    Path("rules.toml").write_text('[[ignore]]\npath = "DelaySeconds"\nreason = "set by a tool"\n')
+    options = ("--ignore-file", "rules.toml")
+    assert shop.keep(*options) == ["-VisibilityTimeout: 30", "+VisibilityTimeout: 90"]
+    assert shop.keep(*options, "--only", "Jobs:DelaySeconds") == ["-DelaySeconds: 5", "+DelaySeconds: 9"]
+
+
 def test_alert_does_not_offer_the_command(account: Account, run_scanner: Callable[..., list[Any]]) -> None:
     account.deploy_queue()
     account.set_timeout(90)
@@ -256,6 +268,8 @@ def test_on_demand_table_declares_no_capacity(shop: Shop) -> None:
     shop.deploy(declare("Orders", "DynamoDB::Table", units))
     zeros = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
     shop.edit("Orders", {"BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": zeros})
+    Path("new.yaml").write_text(FILE.read_text().replace("5", "7"))
+    assert "remove ProvisionedThroughput from" in shop.account.run("predeploy", "new.yaml", "Shop").out
     assert shop.keep() == [f"-{units}", "+BillingMode: PAY_PER_REQUEST"]
 
 

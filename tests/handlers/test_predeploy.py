@@ -212,3 +212,9 @@ def test_unsettled_property_makes_the_check_incomplete(queue: ShopStack, tmp_pat
     result = run("predeploy", str(tmp_path), "Shop")
     assert result.status == 2
     assert "A failed operation is unfinished" in result.output
+
+
+def test_keep_says_what_to_set_in_the_app(queue: ShopStack) -> None:
+    record(queue)
+    result = run("keep", "Shop")
+    assert (result.status, 'addPropertyOverride("VisibilityTimeout", 90)' in result.out) == (2, True)

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value, iter_fields, iter_nodes, iter_strings
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
-from driftwarden.keep.values import to_declared_value
+from driftwarden.keep.values import find_unset_block, to_declared_value
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.code import CODE_HASH
@@ -43,6 +43,8 @@ def advise(
     if finding.kind is Kind.ADDITION and finding.live is not ABSENT:
         addition = result.children.additions.get(difference.path) if result.children else None
         return _advise_declaration(addition.collection.declared_by if addition else (), finding, note)
+    if (block := find_unset_block(finding.resource_type, result.live, path)) != path:
+        return f"remove {format_path(block)} from the template", NO_VALUE
     parent = get_property(finding.resource_type, path[:-1])
     is_element = is_list_element(parent, finding.live)
     live = finding.live
@@ -80,12 +82,12 @@ def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str
     return ". ".join([*sentences, f"Use these properties{note}"]), select_fields(live, values)
 
 
-def format_override(finding: Finding, value: Redacted) -> str:
+def format_override(result: ResourceScanResult, finding: Finding, value: Redacted) -> str:
     """Return the call on a CDK `CfnResource` that sets a value from `advise`, or "" if there is no safe one.
 
     An override of a list, whole or by index, silently drops what the app adds later, such as a `grantRead`.
     """
-    path = finding.path
+    path = find_unset_block(finding.resource_type, result.live, finding.path)
     props = [get_property(finding.resource_type, path[:length]) for length in range(1, len(path) + 1)]
     is_list = any(has_elements(prop) or "array" in prop.shape.json_types or prop.closed for prop in props)
     if not props or is_list or any(isinstance(node, list) for node in iter_nodes(value)):

@@ -79,7 +79,7 @@ def advise_program(scan: StackScanDetails, only: ResourceSelector) -> KeepReport
         if item not in refused:
             advice, value = advise(item.result, item.difference, item.finding, scan.scanner.resolver.redactor)
             result = replace(
-                result, advice=advice, value=value, override=format_override(item.finding, value)
+                result, advice=advice, value=value, override=format_override(item.result, item.finding, value)
             )
         results.append(replace(result, construct_path=item.result.record.construct_path))
     notes = ["Change the program, and check the result with `driftwarden predeploy cdk.out`."]

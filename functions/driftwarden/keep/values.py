@@ -67,6 +67,12 @@ def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
     return bool(live == prop.declaration.empty and prop.get_default() in (ABSENT, live))
 
 
+def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
+    """Return the path of the block around `path` that AWS returns as a stand-in, or else `path`."""
+    blocks = (path[:length] for length in range(1, len(path)))
+    return next((p for p in blocks if _is_stand_in(get_property(resource_type, p), get_value(live, p))), path)
+
+
 def normalize(value: Any) -> Any:
     """Return a value in a form in which `30` equals `"30"`, and a JSON text equals its document."""
     value = try_parse_json(value)
@@ -153,11 +159,10 @@ class ValuePlanner:
         parent = get_property(self._type, path[:-1])
         if has_elements(parent):
             return path, to_declared_value(parent.element, live) if isinstance(live, Mapping) else live
-        for length in range(1, len(path)) if not parent.shape.is_map else ():
-            block = get_value(self._live, path[:length])
-            is_unset = _is_stand_in(get_property(self._type, path[:length]), block)
-            if is_unset or get_value(self._declared, path[:length]) is ABSENT:
-                path, live = path[:length], block
+        unset = find_unset_block(self._type, self._live, path)
+        for block in (path[:length] for length in range(1, len(path)) if not parent.shape.is_map):
+            if block == unset or get_value(self._declared, block) is ABSENT:
+                path, live = block, get_value(self._live, block)
                 break
         prop = get_property(self._type, path)
         if isinstance(live, list):
