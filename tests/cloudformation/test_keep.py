@@ -132,7 +132,9 @@ def test_accepted_edit_is_kept_and_an_ignored_one_only_if_named(shop: Shop) -> N
     shop.edit("Jobs", {"VisibilityTimeout": 90})
     assert shop.account.run("drift", "Shop", "--accept", "--yes").status == 0
     shop.edit("Jobs", {"DelaySeconds": 9})
-    Path("rules.toml").write_text('[[ignore]]\npath = "DelaySeconds"\nreason = "set by a tool"\n')
+    Path("rules.toml").write_text(
+        '[[ignore]]\nlogical_id = "Jobs"\npath = "DelaySeconds"\nreason = "set by a tool"\n'
+    )
     options = ("--ignore-file", "rules.toml")
     assert shop.keep(*options) == ["-VisibilityTimeout: 30", "+VisibilityTimeout: 90"]
     assert shop.keep(*options, "--only", "Jobs:DelaySeconds") == ["-DelaySeconds: 5", "+DelaySeconds: 9"]

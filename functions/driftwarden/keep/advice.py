@@ -43,16 +43,15 @@ def advise(
     if finding.kind is Kind.ADDITION and finding.live is not ABSENT:
         addition = result.children.additions.get(difference.path) if result.children else None
         return _advise_declaration(addition.collection.declared_by if addition else (), finding, note)
-    if (block := find_unset_block(finding.resource_type, result.live, path)) != path:
-        return f"remove {format_path(block)} from the template", NO_VALUE
     parent = get_property(finding.resource_type, path[:-1])
     is_element = is_list_element(parent, finding.live)
     live = finding.live
     if is_element or not has_elements(parent):
         prop = parent.element if is_element else get_property(finding.resource_type, path)
         live = redactor.redact(to_declared_value(prop, live))
-    if live is ABSENT:
-        return f"remove {format_path(path)} from the template", NO_VALUE
+    block = find_unset_block(finding.resource_type, result.live, path)
+    if live is ABSENT or block != path:
+        return f"remove {format_path(block)} from the template", NO_VALUE
     if has_pairs(parent) or not is_element:
         return f"set {format_path(path)}{note} to", live
     return f"declare this element of {format_path(path[:-1])}{note}", live
