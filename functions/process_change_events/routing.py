@@ -5,18 +5,21 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import partial
 from typing import Any, Final
 
+from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import build_scan_request
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, parse_stack_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.change_events.resource_index import ResourceIndex, parse_resource_index
 from process_change_events.environment import ChangeEventEnvironment
-from runtime.object_cache import load_cached, load_cached_inventory
+from runtime.inventory_cache import load_cached_inventory
 
 _MAX_WORKERS: Final = 16
+
+_cache: Final[dict[str, tuple[str, ResourceIndex | None]]] = {}
+"""The ETag and parsed content of indexes by key. Each batch lists the ETags, so no entry is used stale."""
 
 
 class StackRouter:
@@ -57,4 +60,9 @@ class StackRouter:
         }
 
     def _load_index(self, stack: StackId, entry: Mapping[str, Any]) -> ResourceIndex | None:
-        return load_cached(self._bucket, entry, partial(parse_resource_index, stack=stack))
+        key, bucket = entry["Key"], self._bucket
+        if key not in _cache or _cache[key][0] != entry["ETag"]:
+            if (stored := bucket.get(key)) is None:
+                raise PublishError(f"s3://{bucket.name}/{key} is unreadable. Allow s3:GetObject on it.")
+            _cache[key] = stored[1], parse_resource_index(stored[0], stack=stack)
+        return _cache[key][1]

@@ -147,7 +147,7 @@ def _apply_local(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent
 def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) -> dict[str, Any]:
     """Return the fields that the fleet's last discovery sets for the stack; none if it did not select it."""
     # Imported lazily: the scanners of listed stacks do not need it.
-    from runtime.object_cache import load_cached_inventory
+    from runtime.inventory_cache import load_cached_inventory
 
     inventory = load_cached_inventory(environment.open_bucket(), fleet)
     stack = event.get_stack_id(environment.alerts_topic_arn.split(":")[4])

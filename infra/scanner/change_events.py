@@ -82,7 +82,6 @@ class ChangeEventPipeline(Construct):
             [build_fleet_key(name, "inventory.json") for name in names],
         )
         for statement in (
-            _allow_listing(bucket, keys, "ListInventories"),
             iam.PolicyStatement(
                 sid="ReadInventories", actions=["s3:GetObject"], resources=[f"{bucket}/{key}" for key in keys]
             ),

@@ -191,11 +191,6 @@ class FleetInfrastructure(Construct):
         yield iam.PolicyStatement(
             actions=["s3:GetObject"], resources=[f"{self._reports}/{key}" for key in inventories]
         )
-        yield iam.PolicyStatement(
-            actions=["s3:ListBucket"],
-            resources=[self._reports],
-            conditions={"StringEquals": {"s3:prefix": inventories}},
-        )
         if self._config.organization_id:
             yield iam.PolicyStatement(
                 actions=["s3:GetObject"], resources=[f"{self._reports}/{ORGANIZATION_KEY}"]

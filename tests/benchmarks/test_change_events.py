@@ -231,7 +231,7 @@ def test_burst_loses_no_edit_and_leaves_half_of_each_quota(
     monkeypatch.setattr(
         BaseClient, "_make_api_call", lambda _, operation, request: hub.call(operation, request)
     )
-    monkeypatch.setattr("runtime.object_cache._cache", {})
+    monkeypatch.setattr("process_change_events.routing._cache", {})
     variables = {
         "REPORTS_BUCKET": "reports",
         "REPORTS_BUCKET_OWNER": ACCOUNTS[0],
@@ -246,13 +246,13 @@ def test_burst_loses_no_edit_and_leaves_half_of_each_quota(
     ]
     benchmark.pedantic(lambda: [invoke(route, batch) for batch in batches])
     scanned = {
-        (scan["roleArn"].split(":")[4], scan["region"], write["logicalId"])
+        (scan["account"], scan["region"], write["logicalId"])
         for scans in hub.groups.values()
         for scan in scans
         for write in scan["touched"]
     }
     assert scanned == set(edits)
-    assert all(group in scan["roleArn"] for group, scans in hub.groups.items() for scan in scans)
+    assert all(group == scan["account"] for group, scans in hub.groups.items() for scan in scans)
     requests = {
         key: count // ESTATE_STACKS for key, count in day.hourly_run.watched.items() if count >= ESTATE_STACKS
     }

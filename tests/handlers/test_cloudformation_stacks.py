@@ -8,7 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
-import runtime.object_cache
+import process_change_events.routing
 from tests.handlers.conftest import ACCOUNT, build_state_key
 from tests.handlers.test_coordinate_fleet import OWN_READER_ARN, FleetHarness
 from tests.handlers.test_process_change_events import ChangeEventHarness, make_write_event
@@ -124,7 +124,7 @@ def test_removing_a_nested_stack_closes_its_findings(shop: Shop) -> None:
 def test_change_event_waits_for_the_update_and_then_alerts(
     shop: Shop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runtime.object_cache, "_cache", {})
+    monkeypatch.setattr(process_change_events.routing, "_cache", {})
     monkeypatch.setenv("WATCHED_STACKS", '{"/us-east-1/cfn.Shop": "drift"}')
     monkeypatch.setenv("SOURCE", "cloudformation")
     monkeypatch.setenv("CHANGES_QUEUE", "changes")

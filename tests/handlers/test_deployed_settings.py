@@ -110,6 +110,12 @@ class TestFleet:
         assert "skipped" in harness.invoke({"Records": [{"body": json.dumps(IN_FLEET | change)}]})
         assert (harness.stored(), harness.alerts()) == (before, [])
 
+    def test_cached_inventory_is_replaced_by_the_next_run(self, fleet: FleetHarness) -> None:
+        assert parse(IN_FLEET).owner == parse(IN_FLEET).owner == "team-shop"
+        fleet.table["owner"] = "team-cart"
+        fleet.run_step("discover")
+        assert parse(IN_FLEET).owner == "team-cart"
+
     def test_only_discovery_declares_a_stack_destroyed(self, fleet: FleetHarness) -> None:
         fleet.harness.invoke(IN_FLEET)
         fleet.client(MEMBER, "s3").delete_object(Bucket=f"cdkd-state-{MEMBER}", Key=build_state_key("Shop"))

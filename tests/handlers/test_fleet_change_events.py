@@ -13,7 +13,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-import runtime.object_cache
+import process_change_events.routing
 import scan_stack.pipeline
 from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -127,7 +127,7 @@ class EventFleet(FleetHarness):
 @pytest.fixture
 def fleet(harness: Any, monkeypatch: pytest.MonkeyPatch) -> EventFleet:
     """The fleet after its first run. The stack's daily scan is not within the next four hours."""
-    monkeypatch.setattr(runtime.object_cache, "_cache", {})
+    monkeypatch.setattr(process_change_events.routing, "_cache", {})
     variables = {"OWN_READER_ARN": OWN_READER_ARN, "METRICS": "none"}
     for name, value in (variables | {"WATCHED_FLEETS": '["shops"]', "SCAN_QUEUE": "scans.fifo"}).items():
         monkeypatch.setenv(name, value)

@@ -93,7 +93,7 @@ class Organization:
             fleet.run_step("list")
         regions = map(json.loads, fleet.harness.body(fleet.run_step("discover")["regions"]).splitlines())
         scans = (line for region in regions for line in fleet.harness.body(region["key"]).splitlines())
-        return sorted(json.loads(scan)["roleArn"].split(":")[4] for scan in scans)
+        return sorted(json.loads(scan)["account"] for scan in scans)
 
     def receive_alerts(self) -> list[dict[str, Any]]:
         return [json.loads(alert["Message"]) for alert in self.fleet.harness.alerts()]

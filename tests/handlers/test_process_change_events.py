@@ -13,7 +13,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-import runtime.object_cache
+import process_change_events.routing
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
@@ -93,7 +93,7 @@ class ChangeEventHarness:
 
 @pytest.fixture
 def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
-    monkeypatch.setattr(runtime.object_cache, "_cache", {})
+    monkeypatch.setattr(process_change_events.routing, "_cache", {})
     changes = ChangeEventHarness(harness, monkeypatch)
     changes.watch("Shop")
     return changes

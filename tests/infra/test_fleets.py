@@ -274,5 +274,6 @@ def test_forwarded_events_reach_the_scanner_one_at_a_time(fleets: SynthesizedApp
 def test_scanner_cannot_choose_what_change_events_start(fleets: SynthesizedApp) -> None:
     assert "lambda:InvokeFunction" not in collect_actions(fleets.get_allow_statements("ChangesWatcher"))
     for statement in fleets.get_allow_statements("Scanner"):
-        assert set(re.findall(r'/fleets/(?:[\w-]+/)?([^"]*)', json.dumps(statement))) <= {"bursts.json"}
+        allowed = {"inventory.json"} if statement["Action"] == "s3:GetObject" else {"bursts.json"}
+        assert set(re.findall(r'/fleets/(?:[\w-]+/)?([^"]*)', json.dumps(statement))) <= allowed
         assert "sqs:SendMessage" not in statement["Action"] or "-changes" in json.dumps(statement)

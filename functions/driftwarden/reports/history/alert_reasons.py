@@ -46,18 +46,12 @@ def explain_alerts(history: FindingHistory, sender: AlertSender) -> list[tuple[T
         **{f.key: "Its alert waits until the stack can be scanned again." for f in changes.unscanned},
     }
     reminded = {f.key: _explain_reminder(f, period, at, sender) for f, period, at in iter_reminders(history)}
-    findings: dict[str, TrackedFinding] = {}
+    reasons: dict[str, tuple[TrackedFinding, str]] = {}
     for finding in (*history.open_findings, *history.suppressed, *history.findings):
-        findings.setdefault(finding.key, finding)
-    return [
-        (
-            f,
-            " ".join(
-                filter(None, (*_explain_state(f, f.key in waiting), waiting.get(key) or reminded.get(key)))
-            ),
-        )
-        for key, f in findings.items()
-    ]
+        key = finding.key
+        sentences = (*_explain_state(finding, key in waiting), waiting.get(key) or reminded.get(key))
+        reasons.setdefault(key, (finding, " ".join(filter(None, sentences))))
+    return list(reasons.values())
 
 
 def _explain_state(finding: TrackedFinding, is_waiting: bool) -> list[str]:
@@ -73,7 +67,7 @@ def _explain_state(finding: TrackedFinding, is_waiting: bool) -> list[str]:
         sentences.append(f"Alerted at {finding.last_alerted}{finding.alerted.grouping and f', {grouping}'}.")
         if finding.alerted.flapping and finding.is_flapping and not is_waiting:
             sentences.append("It keeps changing, so its further changes are not alerted.")
-    elif not is_waiting:
+    elif not (is_waiting or finding.is_open):
         is_announced = (finding.last_alerted or "") >= finding.since
         sentences.append(
             f"That was announced at {finding.last_alerted}." if is_announced else "It ended before an alert."

@@ -97,14 +97,14 @@ class ReportBucket:
         except AWS_ERRORS as error:
             raise self.build_error("ListObjectsV2", prefix, error) from error
 
-    def get(self, key: str) -> tuple[bytes, str] | None:
+    def get(self, key: str, **condition: Any) -> tuple[bytes, str] | None:
         """Return an object's `(body, ETag)`, or None if it is missing or access is denied.
 
         Raises:
-            PublishError: s3:GetObject failed for another reason.
+            PublishError: s3:GetObject failed for another reason, or the `condition` was not met.
         """
         try:
-            response = self.client.get_object(**self.bucket_params, Key=key)
+            response = self.client.get_object(**self.bucket_params, Key=key, **condition)
             return response["Body"].read(), response["ETag"]
         except AWS_ERRORS as error:
             if get_error_code(error) in NO_SUCH_KEY_OR_DENIED_CODES:
