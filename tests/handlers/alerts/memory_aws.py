@@ -128,8 +128,10 @@ class MemoryAws:
         if key in self.denied:
             raise _error("AccessDenied", operation)
         body = self.objects.get(key)
+        if body is not None and request.get("IfNoneMatch") == _etag(body):
+            raise _error("304", operation)
         if body is not None and (
-            "IfNoneMatch" in request or request.get("IfMatch") not in (None, _etag(body))
+            request.get("IfNoneMatch") == "*" or request.get("IfMatch") not in (None, _etag(body))
         ):
             raise _error("PreconditionFailed")
         if operation == "PutObject" and (body is not None or "IfMatch" not in request):
