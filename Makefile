@@ -152,12 +152,13 @@ invoke: .venv/.stamp
 
 schemas: .venv/.stamp
 	@$(PY) -m scripts.generate_schemas
-	@$(PY) -m tests.registry.field_coverage
-	@$(PY) -m tests.registry.stored_reads
+	@$(PY) -m scripts.registry.field_coverage
+	@$(PY) -m scripts.registry.stored_reads
 	@$(PY) -m scripts.generate_editable_paths
 	@$(PY) scripts/generate_iam_arns.py
 	@$(PY) -m scripts.generate_iam_access_levels
 	@$(PY) -m scripts.generate_rule_reference
+	@$(PY) -m scripts.generate_role_reference
 	@$(PY) scripts/generate_config_reference.py
 	@$(PY) scripts/generate_type_reference.py
 	@$(PY) -m driftwarden.reports.document
@@ -170,7 +171,6 @@ schemas: .venv/.stamp
 refresh-schemas:
 	@$(MAKE) --no-print-directory lock-venv ARGS='--upgrade-package cfn-lint --upgrade-package boto3 --upgrade-package botocore'
 	@$(MAKE) --no-print-directory schemas
-	@$(PY) -m tests.infra.policy_page
 
 lock-venv: .venv/.stamp
 	@$(LOCK) $(ARGS) --group pyproject.toml:functions --output-file functions/requirements.txt

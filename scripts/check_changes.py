@@ -64,6 +64,7 @@ SUITES: Final = {
     "request_approval": "handlers/gate",
     "runtime": "handlers/test_scan_stack handlers/test_nested_deploys handlers/gate/test_workflow",
     "scan_stack": "handlers/test_",
+    "scripts/registry": "registry",
     "scripts/smoke": "e2e/test_smoke",
     "stop_executions": "handlers/test_stop_executions",
 }

@@ -12,11 +12,11 @@ from typing import Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
+from scripts.emulator.edits import EDITS
+from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks
+from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from scripts.sample_stack import EDITED_VALUES, SampleStack
 from scripts.walkthrough import format_message
-from tests.e2e.edits import EDITS
-from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
-from tests.e2e.sample_stacks import STATE_BUCKET, SampleStacks
 
 ENVIRONMENT_FILE: Final = ROOT / ".build" / "emulator.env"
 INBOX: Final = "on-call-inbox"

@@ -20,7 +20,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
 from scan_stack.handler import handler as scan
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 ESTATE_STACKS: Final = 10_000
 ESTATE_REGIONS: Final = 200

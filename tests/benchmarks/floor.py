@@ -12,8 +12,8 @@ from typing import Final, TypeAlias
 from driftwarden.aws.clients import Clients
 from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
 from driftwarden.scan.read.scheduler import MAX_ACTIVE_THREADS
+from scripts.emulator.server import REGION
 from tests.benchmarks.history import append_history
-from tests.e2e.emulator import REGION
 
 _SAMPLES: Final = 100
 

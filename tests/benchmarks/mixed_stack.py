@@ -15,7 +15,7 @@ from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackS
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.e2e.emulator import REGION
+from scripts.emulator.server import REGION
 
 _TRUST: Final = json.dumps(
     {

@@ -19,11 +19,11 @@ from driftwarden.scan.stack import scan_stacks
 from infra.config.cron import compute_max_interval
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.scanner.schedule import compute_window_minutes
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.benchmarks.account_model import AccountModel, Usage
 from tests.benchmarks.floor import Requests
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import DelayedClients, build, create_log_group
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 
 STACKS: Final = 100
 SEEDS: Final = range(10)

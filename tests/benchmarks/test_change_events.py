@@ -25,10 +25,10 @@ from driftwarden.scan.change_events.resource_index import build_resource_index
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
 from process_change_events.handler import handler as route
+from scripts.emulator.server import Emulator
 from tests.benchmarks.account_model import AccountModel
 from tests.benchmarks.estate import ESTATE_REGIONS, ESTATE_STACKS, Region, Usage, build_write_event, invoke
 from tests.benchmarks.history import append_history
-from tests.e2e.emulator import Emulator
 
 ACCOUNTS: Final = [f"{100_000_000_000 + number}" for number in range(50)]
 REGIONS: Final = ("us-east-1", "us-west-2", "eu-west-1", "eu-central-1")

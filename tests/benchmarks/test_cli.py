@@ -19,10 +19,10 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.core.model import ResourceState
+from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import build
 from tests.benchmarks.sequential import time_sequential_reads
-from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
 
 PROXY: Final = ROOT.parent / "shared" / "tools" / "latency_proxy.py"
 DRIFTWARDEN: Final = Path(sys.executable).parent / "driftwarden"

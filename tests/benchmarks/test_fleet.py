@@ -27,7 +27,7 @@ from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.secrets import Redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.pipeline import CompletedScan, run_scan
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.faults.proxy import FaultProxy
 from tests.faults.quotas import AccountThrottler, VirtualClock
 

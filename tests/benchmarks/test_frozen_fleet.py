@@ -14,10 +14,10 @@ import pytest
 
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import jsonl
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import ACCOUNT, Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.server import ACCOUNT, Emulator
+from scripts.synthesis import synthesize
 from tests.e2e.fleet import run_fleet
-from tests.infra.conftest import synthesize
 from tests.infra.simulator import SimulatedRole
 from tests.infra.test_simulated_permissions import CONFIG
 from tests.recordings.test_recorded_cases import GOLDEN

@@ -11,12 +11,12 @@ import pytest
 
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
+from scripts.emulator.assembly import create_stack
+from scripts.emulator.sample_stacks import STATE_BUCKET
+from scripts.emulator.server import REGION
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import build_template, capture, create_unlimited_access
 from tests.benchmarks.test_cli import ProxiedEmulator, Usage, start_proxied_emulator
-from tests.e2e.assembly import create_stack
-from tests.e2e.emulator import REGION
-from tests.e2e.sample_stacks import STATE_BUCKET
 
 STACK: Final = StackRef("Mixed300", REGION, SourceKind.CLOUDFORMATION)
 

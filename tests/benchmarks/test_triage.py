@@ -26,8 +26,8 @@ from driftwarden.scan.evaluation import StackEvaluator
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor
+from scripts.emulator.server import ACCOUNT, Emulator
 from tests.benchmarks.mixed_stack import DelayedClients, build
-from tests.e2e.emulator import ACCOUNT, Emulator
 
 DELAY: Final = 0.04
 TARGET_OVERHEAD: Final = "5 % at the most"

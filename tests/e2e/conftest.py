@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.server import Emulator
 from tests.support.workers import build_once
 
 

@@ -6,7 +6,7 @@ import json
 import time
 from typing import Any, Final
 
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 _TIMEOUT_SECONDS: Final = 300.0
 

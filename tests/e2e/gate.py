@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
 from driftwarden.remediation.approval.notification_text import render_approval_text, render_outcome_text
-from tests.e2e.deployment import Deployment, Notification
-from tests.e2e.emulator import REGION, Emulator
+from scripts.emulator.deployment import Deployment, Notification
+from scripts.emulator.server import REGION, Emulator
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 
 _TIMEOUT_SECONDS: Final = 120.0

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from typing import Final
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from tests.support.cli import invoke_cli_without_capsys
 from tests.support.guides import read_shell_blocks
 

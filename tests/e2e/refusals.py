@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from tests.e2e.emulator import Emulator
-from tests.e2e.sample_stacks import Stack, build_worker_code
+from scripts.emulator.sample_stacks import Stack, build_worker_code
+from scripts.emulator.server import Emulator
 
 REFUSALS: Final[Mapping[str, tuple[str, str]]] = {
     "Receipts": ("deleted", "the resource was deleted"),

@@ -7,8 +7,8 @@ from typing import Any
 
 from click.testing import CliRunner
 
+from scripts.emulator.server import Emulator
 from scripts.smoke.command import SUMMARY, smoke
-from tests.e2e.emulator import Emulator
 
 
 def run_smoke(emulator: Emulator, *arguments: str, answer: str) -> tuple[int, str, str]:

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.edits import EDITS
-from tests.e2e.emulator import REGION, Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.edits import EDITS
+from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.server import REGION, Emulator
 from tests.e2e.gate import GateDriver, PendingRun
 from tests.e2e.refusals import REFUSALS, build_archive, edit_archive
-from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -10,11 +10,11 @@ from typing import Any, Final
 
 import pytest
 
+from scripts.emulator.deployment import Alert, Deployment
+from scripts.emulator.edits import EDITS
+from scripts.emulator.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
+from scripts.emulator.server import REGION, Emulator
 from tests.e2e.change_events import build_change_event, send_change_event
-from tests.e2e.deployment import Alert, Deployment
-from tests.e2e.edits import EDITS
-from tests.e2e.emulator import REGION, Emulator
-from tests.e2e.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

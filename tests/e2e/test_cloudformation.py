@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.orders import ORDERS, PARTNER_SECRET, deploy_orders, get_variables, set_variables
+from scripts.emulator.server import Emulator
 from tests.e2e.fleet import run_fleet
 from tests.e2e.gate import GateDriver
-from tests.e2e.orders import ORDERS, PARTNER_SECRET, deploy_orders, get_variables, set_variables
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

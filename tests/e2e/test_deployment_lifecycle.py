@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.edits import apply_edits
-from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
-from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.edits import apply_edits
+from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from tests.e2e.smoke import list_resources, run_smoke
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 

@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from driftwarden.core.formatting.paths import format_path, parse_path
-from tests.e2e.deployment import Alert, Deployment
-from tests.e2e.edits import EDITS, apply_edits
-from tests.e2e.emulator import Emulator
-from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.deployment import Alert, Deployment
+from scripts.emulator.edits import EDITS, apply_edits
+from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.server import Emulator
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

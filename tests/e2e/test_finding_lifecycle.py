@@ -14,9 +14,9 @@ import pytest
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.reports.storage.keys import build_history_key
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
-from tests.e2e.sample_stacks import SampleStacks
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.sample_stacks import SampleStacks
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.faults.kinds import send_access_denied
 from tests.faults.proxy import FaultProxy
 

@@ -13,11 +13,11 @@ from typing import Any, Final
 
 import pytest
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.edits import EDITS, apply_edits
-from tests.e2e.emulator import Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.edits import EDITS, apply_edits
+from scripts.emulator.sample_stacks import SampleStacks
+from scripts.emulator.server import Emulator
 from tests.e2e.fleet import run_fleet
-from tests.e2e.sample_stacks import SampleStacks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

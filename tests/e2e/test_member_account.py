@@ -9,14 +9,14 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.notifications.alert.text import format_alert_text
-from tests.e2e.assembly import create_stack
+from scripts.emulator.assembly import create_stack
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.edits import EDITS
+from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.e2e.change_events import build_change_event, send_change_event
-from tests.e2e.deployment import Deployment
-from tests.e2e.edits import EDITS
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.fleet import run_fleet
 from tests.e2e.gate import GateDriver
-from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import REGION, Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.sample_stacks import STATE_BUCKET
+from scripts.emulator.server import REGION, Emulator
 from tests.e2e.gate import GateDriver
-from tests.e2e.sample_stacks import STATE_BUCKET
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

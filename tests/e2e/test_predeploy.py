@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.emulator import Emulator
+from scripts.emulator.server import Emulator
 from tests.support.assembly import get_verdicts, write_assembly
 from tests.support.cli import invoke_cli_without_capsys
 

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from driftwarden.notifications.alert.text import format_alert_text
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import REGION, Emulator
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.sample_stacks import STATE_BUCKET
+from scripts.emulator.server import REGION, Emulator
 from tests.e2e.gate import GateDriver, PendingRun
-from tests.e2e.sample_stacks import STATE_BUCKET
 from tests.handlers.shop_stack import zip_code
 from tests.support.commands import extract_commands, find_command, find_input
 

@@ -11,10 +11,10 @@ import pytest
 from infra.assets.bundling import LOCAL_TARGET
 from infra.template.build import TEMPLATE_FILE, write_template
 from infra.template.grants import CODE_BUCKET_PREFIX
+from scripts.emulator.assembly import create_stack
+from scripts.emulator.deployment import Deployment
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.e2e import migration
-from tests.e2e.assembly import create_stack
-from tests.e2e.deployment import Deployment
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.gate import GateDriver
 from tests.e2e.on_call import respond_to_alert
 

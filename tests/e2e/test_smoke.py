@@ -15,10 +15,10 @@ import pytest
 
 from driftwarden.core.errors import DriftwardenError
 from infra.manage import delete_stacks
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.smoke import checks, cleanup
 from scripts.smoke.summary import redact
 from scripts.walkthrough import CheckFailed
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.smoke import list_resources, run_smoke
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]

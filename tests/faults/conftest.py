@@ -21,7 +21,7 @@ from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.stack import scan_stacks
 from driftwarden.state import StateStore
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.faults.kinds import READ_TIMEOUT
 from tests.faults.proxy import FaultProxy
 from tests.support.cli import invoke_cli

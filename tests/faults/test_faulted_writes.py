@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.emulator import REGION
+from scripts.emulator.server import REGION
 from tests.faults.conftest import FaultHarness
 from tests.faults.kinds import KINDS, inject_at
 from tests.faults.proxy import Exchange

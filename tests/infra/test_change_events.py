@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from infra.config.models import load_config
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions, find_by_prefix, find_statement
 
 ConfigWriter = Callable[[str], Path]

@@ -15,8 +15,8 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from tests.infra import policy_page
-from tests.infra.conftest import ROOT, SynthesizedApp
+from scripts import generate_role_reference
+from scripts.synthesis import ROOT, SynthesizedApp
 
 GATE: Final = (ROOT.parent / "docs/security.md").read_text(encoding="utf-8")
 DIAGRAM: Final = GATE.partition("stateDiagram-v2")[2].partition("```")[0]
@@ -81,9 +81,9 @@ def test_attack_table_is_parsed() -> None:
     assert len(ATTACKS) > 10
 
 
-def test_policy_page_is_current(example: SynthesizedApp) -> None:
-    written = policy_page.PAGE.read_text(encoding="utf-8")
-    assert written == policy_page.render_page(example), "run python -m tests.infra.policy_page"
+def test_role_reference_is_current(example: SynthesizedApp) -> None:
+    written = generate_role_reference.TARGET.read_text(encoding="utf-8")
+    assert written == generate_role_reference.render_page(example), "run `make schemas`"
 
 
 PAGES: Final = [

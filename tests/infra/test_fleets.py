@@ -24,7 +24,7 @@ from infra.scanner.settings import add_fleet_settings
 from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
 from infra.stacks.fleet_monitoring import DASHBOARD_METRICS
 from runtime.function import ScannerEnvironment
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions
 
 ConfigWriter = Callable[[str], Path]

@@ -28,7 +28,7 @@ from infra.approval.error_names import NON_RETRYABLE_ERRORS, SERVICE_UNAVAILABLE
 from infra.config.models import load_config
 from infra.shared.asl import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import (
     UNLISTED_ACTIONS,
     collect_actions,

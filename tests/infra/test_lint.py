@@ -10,9 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.infra.conftest import EXAMPLE, SynthesizedApp, synthesize
-from tests.infra.sizes import build_config
-from tests.infra.templates import to_list
+from scripts.synthesis import EXAMPLE, SynthesizedApp, synthesize
+from tests.infra.templates import build_config, to_list
 
 
 def test_cdk_nag_finds_nothing(example: SynthesizedApp) -> None:

@@ -26,7 +26,7 @@ from infra.stacks.organization import (
     fit_template_body,
 )
 from infra.stacks.quotas import MAX_POLICIES_PER_ROLE
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.simulator import ALLOWED, EXPLICITLY_DENIED, REGION, Request, SimulatedRole
 
 ConfigWriter = Callable[[str], Path]

@@ -11,7 +11,7 @@ from policy_sentry.querying.all import get_all_actions
 
 from infra.config.grants import ReadGrants
 from infra.iam.reads import allow_configured_reads
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import (
     UNLISTED_ACTIONS,
     collect_actions,

@@ -14,9 +14,8 @@ from driftwarden.core.errors import ConfigurationError
 from infra.config.layout import MAX_SCANNERS_PER_STACK, assign_scanner_stacks
 from infra.config.models import DeploymentConfig, load_config
 from infra.stacks.quotas import MAX_INLINE_POLICY_CHARS, check_quotas, render_with_placeholders
-from tests.infra import sizes
-from tests.infra.conftest import SynthesizedApp, synthesize
-from tests.infra.sizes import build_config
+from scripts.synthesis import SynthesizedApp, synthesize
+from tests.infra.templates import build_config
 
 ConfigWriter = Callable[[str], Path]
 
@@ -68,15 +67,6 @@ def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
     assert len(sixty_stacks.find_resources("AWS::Scheduler::Schedule")) == 60
     assert max(len(template["Resources"]) for template in sixty_stacks.templates.values()) < 150
     assert sixty_stacks.validation["pluginReports"] == []
-
-
-@pytest.mark.slow
-def test_documented_sizes_are_current(sixty_stacks: SynthesizedApp) -> None:
-    documented = sizes.read_documented_sizes()
-    assert tuple(documented) == sizes.STACKS
-    assert documented[60] == pytest.approx(sizes.measure(sixty_stacks), rel=0.1), (
-        "run python -m tests.infra.sizes"
-    )
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 from infra.iam.customer_data import OPT_IN_ACTIONS
 from runtime.revert_settings import RevertEnvironment
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.simulator import (
     ACCOUNT,
     ALLOWED,

@@ -12,7 +12,7 @@ import pytest
 from infra.config.models import load_config
 from infra.scanner.monitoring import compute_evaluation_periods
 from infra.scanner.schedule import compute_scan_interval, compute_window_minutes
-from tests.infra.conftest import SynthesizedApp, synthesize
+from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import find_by_prefix
 
 STACKS = ("Shop", "Billing", "Partner")

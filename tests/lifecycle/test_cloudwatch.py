@@ -13,9 +13,9 @@ from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.remediation.writes import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.stack import ScanSettings
+from scripts.registry.service_models import get_operation_model
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
-from tests.registry.service_models import get_operation_model
 
 TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:pages"
 ONE_METRIC: dict[str, Any] = {

@@ -12,10 +12,10 @@ from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.remediation.writes import get_written_properties
 from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan.stack import ScanSettings
+from scripts.registry.service_models import get_operation_model
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
-from tests.registry.service_models import get_operation_model
 
 TRIGGER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:welcome"
 POOL_FIELDS: dict[str, Any] = {

@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError, ReadTimeoutError
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from tests.registry.stub_reads import (
+from scripts.registry.stub_reads import (
     NESTED_TYPES,
     ApiStub,
     build_physical_id,

@@ -20,6 +20,7 @@ from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import CustomWrite, ListWrite, ResourceType, TagWrite, Write
+from scripts.registry.service_models import find_shape, get_operation_model
 from tests.registry.declarations import (
     UNLISTED_IAM_ACTIONS,
     find_unknown_fields,
@@ -28,7 +29,6 @@ from tests.registry.declarations import (
     load_schema_properties,
     resolves,
 )
-from tests.registry.service_models import find_shape, get_operation_model
 
 WRITABLE = tuple(spec for spec in registry.list_types() if spec.has_reader and spec.writes)
 

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.registry.service_models import build_full_response
+from scripts.registry.service_models import build_full_response
 
 PHYSICAL_IDS = {
     "AWS::AppSync::ApiKey": "x|x",

@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 from typing import Final
 
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 _BUCKET: Final = f"cdk-hnb659fds-assets-{ACCOUNT}-{REGION}"
 _VERSION: Final = {"Name": "/cdk-bootstrap/hnb659fds/version", "Value": "30", "Type": "String"}

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from tests.e2e.emulator import Emulator
-from tests.e2e.sample_stacks import SampleStacks
+from scripts.emulator.sample_stacks import SampleStacks
+from scripts.emulator.server import Emulator
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,7 +14,7 @@ from driftwarden.core.model import LiveResource, ResourceState
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 STATE_BUCKET: Final = f"cdkd-state-{ACCOUNT}"
 DATABASE_PASSWORD: Final = "correct-horse-battery-staple"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from tests.e2e.deployment import run_cdk
-from tests.e2e.emulator import ROOT, Emulator
+from scripts.emulator.deployment import run_cdk
+from scripts.emulator.server import ROOT, Emulator
 
 ORDERS: Final = "Orders"
 PARTNER_SECRET: Final = "quiet heron over the marsh"
@@ -17,7 +17,7 @@ def deploy_orders(emulator: Emulator, release: int = 1) -> None:
     run_cdk(
         emulator,
         "deploy",
-        "--app=python -m tests.e2e.orders_app",
+        "--app=python -m scripts.emulator.orders_app",
         f"--context=release={release}",
         f"--parameters=Partner={PARTNER_SECRET}",
         f"--output={emulator.folder / 'orders.out'}",

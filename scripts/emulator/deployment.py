@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import StackId
 from driftwarden.reports.storage.keys import build_latest_key
-from tests.e2e.assembly import install, pack
-from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.assembly import install, pack
+from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 
 CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
 STACK: Final = "Driftwarden"

@@ -38,10 +38,9 @@ from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource import build_uncompared_result
 from driftwarden.scan.snapshots.capture import read_capture
-from tests.registry.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
-from tests.registry.service_models import build_random_response
-from tests.registry.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
-from tests.support.cli import use_fake_credentials
+from scripts.registry.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
+from scripts.registry.service_models import build_random_response
+from scripts.registry.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
 
 SAMPLES: Final = Path(__file__).with_name("data") / "read_samples.json.xz"
 DIGESTS: Final = SAMPLES.with_name("read_digests.json")
@@ -191,7 +190,9 @@ def _read(reader: ResourceType, sample: Sample, generate: _ResponseGenerator | N
     )
     access = _UnlimitedAccess(region=_REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
     with pytest.MonkeyPatch.context() as monkeypatch:
-        use_fake_credentials(monkeypatch)
+        # Otherwise creating a client searches for real credentials.
+        monkeypatch.setenv("AWS_ACCESS_KEY_ID", "unused")
+        monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "unused")
         monkeypatch.setattr(BaseClient, "_make_api_call", respond)
         monkeypatch.setattr(Clients, "account_id", "123456789012")
         try:
