@@ -40,6 +40,15 @@ def _etag(body: bytes) -> str:
     return hashlib.sha256(body).hexdigest()[:16]
 
 
+def _check_conditions(request: dict[str, Any], body: bytes | None) -> None:
+    if body is None:
+        return
+    if request.get("IfNoneMatch") == _etag(body):
+        raise _error("304")
+    if request.get("IfNoneMatch") == "*" or request.get("IfMatch") not in (None, _etag(body)):
+        raise _error("PreconditionFailed")
+
+
 class MemoryAws:
     """Handles botocore calls. The state and reports buckets share `objects`; their keys do not overlap.
 
@@ -128,12 +137,7 @@ class MemoryAws:
         if key in self.denied:
             raise _error("AccessDenied", operation)
         body = self.objects.get(key)
-        if body is not None and request.get("IfNoneMatch") == _etag(body):
-            raise _error("304", operation)
-        if body is not None and (
-            request.get("IfNoneMatch") == "*" or request.get("IfMatch") not in (None, _etag(body))
-        ):
-            raise _error("PreconditionFailed")
+        _check_conditions(request, body)
         if operation == "PutObject" and (body is not None or "IfMatch" not in request):
             body = self.objects[key] = request["Body"]
         if body is None:
