@@ -13,16 +13,17 @@ import aws_cdk as cdk
 from cdk_nag import AwsSolutionsChecks
 
 from driftwarden.core.errors import ConfigurationError
-from infra.assets.bundling import LAMBDA_TARGET, LOCAL_TARGET
-from infra.config.layout import assign_scanner_stacks
-from infra.config.models import DeploymentConfig, load_config
-from infra.stacks.fleets import FleetsStack
-from infra.stacks.forwarding import ForwardingStack
-from infra.stacks.main import DriftwardenStack
-from infra.stacks.member_account import add_member_template
-from infra.stacks.organization import OrganizationStack
-from infra.stacks.quotas import check_quotas
-from infra.stacks.scanners import ScannersStack
+
+from .assets.bundling import LAMBDA_TARGET, LOCAL_TARGET
+from .config.layout import assign_scanner_stacks
+from .config.models import DeploymentConfig, load_config
+from .stacks.fleets import FleetsStack
+from .stacks.forwarding import ForwardingStack
+from .stacks.main import DriftwardenStack
+from .stacks.member_account import add_member_template
+from .stacks.organization import OrganizationStack
+from .stacks.quotas import check_quotas
+from .stacks.scanners import ScannersStack
 
 TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"

@@ -11,15 +11,16 @@ import aws_cdk as cdk
 from constructs import Construct
 
 from driftwarden.core.errors import ConfigurationError
-from infra.approval.construct import ApprovalWorkflow
-from infra.assets.bundling import LAMBDA_TARGET, BuildTarget
-from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
-from infra.scanner.change_events import ChangeEventPipeline
-from infra.scanner.function import ScannerFunction
-from infra.stacks.base import add_code_assets, apply_tags_and_boundary
-from infra.stacks.fleets import FleetInfrastructure
-from infra.stacks.main import create_chat_topic, create_deployment_resources
-from infra.stacks.scanners import ScannerGroup
+
+from .approval.construct import ApprovalWorkflow
+from .assets.bundling import LAMBDA_TARGET, BuildTarget
+from .config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from .scanner.change_events import ChangeEventPipeline
+from .scanner.function import ScannerFunction
+from .stacks.base import add_code_assets, apply_tags_and_boundary
+from .stacks.fleets import FleetInfrastructure
+from .stacks.main import create_chat_topic, create_deployment_resources
+from .stacks.scanners import ScannerGroup
 
 __all__ = [
     "ApprovalGate",

@@ -27,10 +27,11 @@ from driftwarden.fleet.deployment import (
     stop_running_executions,
     translate_aws_errors,
 )
-from infra.config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
-from infra.config.models import DeploymentConfig, load_config
-from infra.config.review import reject_placeholders
-from infra.migration import copy_retained_data, load_retained_data
+
+from .config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
+from .config.models import DeploymentConfig, load_config
+from .config.review import reject_placeholders
+from .migration import copy_retained_data, load_retained_data
 
 _INFRA_DIR: Final = Path(__file__).parent
 _PREVIEW_ARGUMENTS: Final = ("--no-execute", "--execute=false", "prepare-change-set")

@@ -7,7 +7,7 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.scanner.monitoring import create_alarm, create_deployment_metric
+from ..scanner.monitoring import create_alarm, create_deployment_metric
 
 
 class GateAlarms(Construct):

@@ -15,27 +15,28 @@ from constructs import Construct
 from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.approval.execution_verifier import STOPPED_STATUSES
 from driftwarden.remediation.approval.notification import WAITING_KIND
-from infra.approval.alarms import GateAlarms
-from infra.approval.definitions import (
+
+from ..config.models import DeploymentConfig
+from ..iam import approval as approval_iam
+from ..iam.approval import GateArns
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from ..iam.principals import create_service_principal
+from ..iam.reads import READ_JUSTIFICATIONS
+from ..scanner.monitoring import create_delivery_alarm
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction, create_log_group
+from ..shared.state_machine import create_state_machine
+from ..shared.topics import NotificationTopic
+from .alarms import GateAlarms
+from .definitions import (
     WorkflowTargets,
     build_decide_definition,
     build_remind_definition,
     build_revert_definition,
     build_run_definition,
 )
-from infra.approval.stack_access import grant_stack_access
-from infra.approval.stack_settings import configure_chat
-from infra.config.models import DeploymentConfig
-from infra.iam import approval as approval_iam
-from infra.iam.approval import GateArns
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
-from infra.iam.principals import create_service_principal
-from infra.iam.reads import READ_JUSTIFICATIONS
-from infra.scanner.monitoring import create_delivery_alarm
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction, create_log_group
-from infra.shared.state_machine import create_state_machine
-from infra.shared.topics import NotificationTopic
+from .stack_access import grant_stack_access
+from .stack_settings import configure_chat
 
 
 class ApprovalWorkflow(Construct):

@@ -12,13 +12,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core import errors
-from infra.approval.error_names import (
-    NON_RETRYABLE_ERRORS,
-    SERVICE_UNAVAILABLE,
-    TRANSIENT_ERRORS,
-    list_error_names,
-)
-from infra.shared.asl import (
+
+from ..shared.asl import (
     CRASH_ERRORS,
     EXECUTION_EXISTS_ERRORS,
     LAMBDA_INVOKE,
@@ -31,6 +26,12 @@ from infra.shared.asl import (
     build_invoke_task,
     build_retrier,
     build_switch,
+)
+from .error_names import (
+    NON_RETRYABLE_ERRORS,
+    SERVICE_UNAVAILABLE,
+    TRANSIENT_ERRORS,
+    list_error_names,
 )
 
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}

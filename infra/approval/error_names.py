@@ -1,7 +1,8 @@
 """Error names for the `Retry` and `Catch` fields of the approval state machines."""
 
 from driftwarden.core import errors
-from infra.shared.asl import LAMBDA_SERVICE_ERRORS
+
+from ..shared.asl import LAMBDA_SERVICE_ERRORS
 
 
 def list_error_names(*classes: type[errors.DriftwardenError]) -> list[str]:

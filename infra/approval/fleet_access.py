@@ -9,15 +9,16 @@ from constructs import Construct
 
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME
-from infra.config.models import ScheduledFleet
-from infra.iam.fleet_reader import grant_account_read, list_local_bucket_arns
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.organization import MEMBER_ROLE_JUSTIFICATION, allow_member_role, get_member_role_arn
-from infra.iam.principals import allow_key_use
-from infra.iam.reads import create_default_read_policies
-from infra.iam.revert import grant_account_writes, needs_state_access
-from infra.iam.statements import compact_statements
-from infra.shared.function import HandlerFunction
+
+from ..config.models import ScheduledFleet
+from ..iam.fleet_reader import grant_account_read, list_local_bucket_arns
+from ..iam.nag import suppress_wildcard_arns
+from ..iam.organization import MEMBER_ROLE_JUSTIFICATION, allow_member_role, get_member_role_arn
+from ..iam.principals import allow_key_use
+from ..iam.reads import create_default_read_policies
+from ..iam.revert import grant_account_writes, needs_state_access
+from ..iam.statements import compact_statements
+from ..shared.function import HandlerFunction
 
 
 class FleetAccess(Construct):

@@ -8,24 +8,24 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra.approval.fleet_access import FleetAccess
-from infra.approval.stack_settings import configure_stacks
-from infra.approval.writer_role import RevertRole
-from infra.config.models import DeploymentConfig, WatchedStack
-from infra.iam import approval as approval_iam
-from infra.iam.assets import grant_stack_asset_reads
-from infra.iam.cloudformation import ALL_STACKS_ARN
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.reads import create_shared_read_policies
-from infra.iam.scanner import STATE_JUSTIFICATION, get_state_arns
-from infra.iam.self_protection import (
+from ..config.models import DeploymentConfig, WatchedStack
+from ..iam import approval as approval_iam
+from ..iam.assets import grant_stack_asset_reads
+from ..iam.cloudformation import ALL_STACKS_ARN
+from ..iam.nag import suppress_wildcard_arns
+from ..iam.reads import create_shared_read_policies
+from ..iam.scanner import STATE_JUSTIFICATION, get_state_arns
+from ..iam.self_protection import (
     ProtectedResources,
     deny_admin_roles,
     deny_member_resources,
     deny_own_resources,
 )
-from infra.shared.context import DeploymentResources, FunctionResources
-from infra.shared.function import HandlerFunction
+from ..shared.context import DeploymentResources, FunctionResources
+from ..shared.function import HandlerFunction
+from .fleet_access import FleetAccess
+from .stack_settings import configure_stacks
+from .writer_role import RevertRole
 
 
 def grant_stack_access(

@@ -10,14 +10,15 @@ from aws_cdk import aws_iam as iam
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.model import SourceKind
-from infra.assets.settings_layer import add_settings
-from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
-from infra.iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
-from infra.iam.organization import grant_organization_role
-from infra.iam.revert import describe_grants
-from infra.iam.scanner import ALERT_ACTIONS, get_chat_topic_arn, get_state_bucket_name
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction
+
+from ..assets.settings_layer import add_settings
+from ..config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from ..iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
+from ..iam.organization import grant_organization_role
+from ..iam.revert import describe_grants
+from ..iam.scanner import ALERT_ACTIONS, get_chat_topic_arn, get_state_bucket_name
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction
 
 
 def configure_stacks(

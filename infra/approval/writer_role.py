@@ -7,11 +7,11 @@ from collections.abc import Iterable, Sequence
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra.config.models import WatchedStack
-from infra.iam import revert as revert_iam
-from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
-from infra.iam.reads import deny_parameter_decryption
-from infra.shared.function import HandlerFunction
+from ..config.models import WatchedStack
+from ..iam import revert as revert_iam
+from ..iam.nag import suppress_all_resources, suppress_wildcard_arns
+from ..iam.reads import deny_parameter_decryption
+from ..shared.function import HandlerFunction
 
 
 class RevertRole(Construct):

@@ -21,7 +21,8 @@ import jsii
 from aws_cdk import aws_lambda as lambda_
 
 import driftwarden
-from infra.assets import trimming
+
+from . import trimming
 
 _INFRA_DIR = Path(__file__).parents[1]
 _PACKAGED = (_INFRA_DIR / "functions").is_dir()

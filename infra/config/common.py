@@ -6,7 +6,8 @@ from typing import Literal
 
 from driftwarden.core.settings import RoleArn
 from driftwarden.fleet.sources import SourceSettings
-from infra.config.fields import (
+
+from .fields import (
     EventBus,
     KeyArn,
     ScheduleExpression,
@@ -14,7 +15,7 @@ from infra.config.fields import (
     TimeZone,
     WriteAction,
 )
-from infra.config.grants import ReadGrants
+from .grants import ReadGrants
 
 
 class CommonSettings(ReadGrants, SourceSettings):

@@ -7,8 +7,9 @@ from typing import Annotated, Literal
 from pydantic import Field, model_validator
 
 from driftwarden.core.settings import OwnerName
-from infra.config.common import CommonSettings
-from infra.config.fields import (
+
+from .common import CommonSettings
+from .fields import (
     CallerPattern,
     DeploymentName,
     ExternalId,
@@ -20,8 +21,8 @@ from infra.config.fields import (
     TagValue,
     TimeSpan,
 )
-from infra.config.moved import reject_reminders
-from infra.config.validators import SECONDS_PER_UNIT
+from .moved import reject_reminders
+from .validators import SECONDS_PER_UNIT
 
 
 class DeploymentDefaults(CommonSettings):

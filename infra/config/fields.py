@@ -8,7 +8,8 @@ from pydantic import AfterValidator
 
 from driftwarden.aws.denials import READ_ACTION_PATTERN
 from driftwarden.core.settings import SUBSCRIBER_FORMAT, StringFormat
-from infra.config.validators import (
+
+from .validators import (
     validate_approval_timeout,
     validate_region,
     validate_schedule,

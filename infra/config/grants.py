@@ -8,7 +8,8 @@ from pydantic import BaseModel, field_validator
 
 from driftwarden.core.settings import TABLE_CONFIG, BucketName
 from driftwarden.fleet.organization import READER_ROLE_NAME
-from infra.config.fields import KeyArn, ReadAction, SecretArn
+
+from .fields import KeyArn, ReadAction, SecretArn
 
 
 def is_template_reader(role_arn: str) -> bool:

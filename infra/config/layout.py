@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.fleet.deployment import INITIAL_SCANNER_STACKS
-from infra.config.models import DeploymentConfig, WatchedStack
+
+from .models import DeploymentConfig, WatchedStack
 
 MAX_SCANNERS_PER_STACK: Final = 50
 """A scanner has about 8 resources and 13 KB. CloudFormation allows 500 resources and 1 MB per template."""

@@ -14,8 +14,9 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.settings import TABLE_CONFIG
 from driftwarden.core.toml_file import read_toml
 from driftwarden.fleet.deployment import has_own_name
-from infra.config.defaults import DeploymentDefaults
-from infra.config.tables import ScheduledFleet, StackTable, WatchedStack
+
+from .defaults import DeploymentDefaults
+from .tables import ScheduledFleet, StackTable, WatchedStack
 
 __all__ = ["DeploymentConfig", "DeploymentDefaults", "ScheduledFleet", "WatchedStack", "load_config"]
 

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.errors import ConfigurationError
-from infra.config.models import DeploymentConfig
+
+from .models import DeploymentConfig
 
 _PLACEHOLDER: Final = re.compile(
     # Account ids of the AWS documentation and the emulator, and the domains that RFC 2606 reserves.

@@ -13,17 +13,18 @@ from driftwarden.core.settings import RoleArn, Source
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.reverts import is_protected
 from driftwarden.fleet.sources import FleetDefinition
-from infra.config.common import CommonSettings
-from infra.config.defaults import DeploymentDefaults
-from infra.config.fields import (
+
+from .common import CommonSettings
+from .defaults import DeploymentDefaults
+from .fields import (
     FleetName,
     Region,
     StackName,
     TypeName,
 )
-from infra.config.grants import ReadGrants, is_template_reader
-from infra.config.moved import reject_exclude
-from infra.config.state_file import read_state_file
+from .grants import ReadGrants, is_template_reader
+from .moved import reject_exclude
+from .state_file import read_state_file
 
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
 _REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)

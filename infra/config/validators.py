@@ -11,7 +11,8 @@ from botocore.session import get_session
 from driftwarden.core.settings import suggest_similar
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import list_known_types
-from infra.config.cron import compute_max_interval
+
+from .cron import compute_max_interval
 
 SECONDS_PER_UNIT: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _MAX_APPROVAL_DAYS: Final = 89

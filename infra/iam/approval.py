@@ -10,14 +10,15 @@ from aws_cdk import aws_iam as iam
 
 from driftwarden.core.model import SourceKind
 from driftwarden.reports.storage.keys import LATEST
-from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.config.tables import StackTable
-from infra.iam.cloudformation import get_state_unconfirmed_arn
-from infra.iam.principals import allow_key_use
-from infra.iam.reads import allow_update_reads, deny_parameter_decryption
-from infra.iam.scanner import build_scanner_statements, get_state_bucket_name
-from infra.iam.self_protection import deny_bucket_changes
-from infra.iam.statements import compact_statements
+
+from ..config.models import DeploymentDefaults, WatchedStack
+from ..config.tables import StackTable
+from .cloudformation import get_state_unconfirmed_arn
+from .principals import allow_key_use
+from .reads import allow_update_reads, deny_parameter_decryption
+from .scanner import build_scanner_statements, get_state_bucket_name
+from .self_protection import deny_bucket_changes
+from .statements import compact_statements
 
 _MAX_NAMED_LOCKS = 25
 """With more stacks, their lock ARNs would not fit next to the read policies in the executor's role."""

@@ -8,10 +8,11 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.remediation.permissions import ASSET_READS, list_s3_sources
-from infra.config.grants import ReadGrants
-from infra.config.models import WatchedStack
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.reads import get_resource_types
+
+from ..config.grants import ReadGrants
+from ..config.models import WatchedStack
+from .nag import suppress_wildcard_arns
+from .reads import get_resource_types
 
 _CODE_SUFFIXES = ("zip",)
 _DEFINITION_SUFFIXES = ("graphql", "js", "json", "vtl", "yaml", "yml")

@@ -11,8 +11,9 @@ from aws_cdk import aws_iam as iam
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 from driftwarden.state.keys import ControlKeys, StateKeys
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.principals import allow_key_use
+
+from .nag import suppress_wildcard_arns
+from .principals import allow_key_use
 
 ALL_STACKS_ARN: Final = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/*"
 ANY_STACK: Final = StackId("*", "*", "*", SourceKind.CLOUDFORMATION)

@@ -11,19 +11,20 @@ from constructs import Construct
 
 from driftwarden.remediation.permissions import list_default_types, list_update_read_actions
 from driftwarden.state.keys import StateKeys
-from infra.config.grants import ReadGrants
-from infra.config.models import ScheduledFleet
-from infra.iam.assets import grant_asset_reads
-from infra.iam.cloudformation import ALL_STACKS_ARN, allow_rule_version_reads, allow_stack_reads
-from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
-from infra.iam.reads import (
+
+from ..config.grants import ReadGrants
+from ..config.models import ScheduledFleet
+from .assets import grant_asset_reads
+from .cloudformation import ALL_STACKS_ARN, allow_rule_version_reads, allow_stack_reads
+from .nag import suppress_all_resources, suppress_wildcard_arns
+from .reads import (
     READ_JUSTIFICATIONS,
     allow_configured_reads,
     deny_parameter_decryption,
     list_default_actions,
     suppress_secret_patterns,
 )
-from infra.iam.scanner import (
+from .scanner import (
     ATTRIBUTION_JUSTIFICATION,
     get_security_hub_product_arn,
 )

@@ -9,8 +9,9 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.fleet.organization import ORGANIZATION_ROLE_NAME, READER_ROLE_NAME
-from infra.config.tables import ScheduledFleet
-from infra.iam.nag import suppress_wildcard_arns
+
+from ..config.tables import ScheduledFleet
+from .nag import suppress_wildcard_arns
 
 MEMBER_ROLE_JUSTIFICATION: Final = (
     "The role has one name in every account, and a condition names the organization."

@@ -31,13 +31,14 @@ from driftwarden.secrets.fetch import (
     GET_SECRET,
     LIST_VERSIONS,
 )
-from infra.config.grants import ReadGrants
-from infra.config.models import WatchedStack
-from infra.config.state_file import read_state_file
-from infra.iam.customer_data import DENIED_ACTIONS, OPT_IN_ACTIONS
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.regions import build_region_condition, get_global_regions
-from infra.iam.statements import append_statement, create_managed_policies
+
+from ..config.grants import ReadGrants
+from ..config.models import WatchedStack
+from ..config.state_file import read_state_file
+from .customer_data import DENIED_ACTIONS, OPT_IN_ACTIONS
+from .nag import suppress_wildcard_arns
+from .regions import build_region_condition, get_global_regions
+from .statements import append_statement, create_managed_policies
 
 READ_JUSTIFICATIONS: Final = {
     "Read": "The resources are known only at run time, and list actions have no resource-level permissions. "

@@ -19,15 +19,16 @@ from driftwarden.remediation.approval.session_policy import build_grants
 from driftwarden.remediation.permissions import MULTI_REGION_TYPES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.state.schema import read_document
-from infra.config.state_file import read_state_file
-from infra.config.tables import ScheduledFleet, StackTable, WatchedStack
-from infra.iam.cloudformation import get_state_unconfirmed_arn
-from infra.iam.fleet_reader import DECRYPT_JUSTIFICATION, allow_state_decryption
-from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
-from infra.iam.reads import deny_parameter_decryption, get_configured_types, get_resource_types
-from infra.iam.regions import GLOBAL_SERVICES, build_region_condition, get_global_regions
-from infra.iam.self_protection import deny_bucket_changes
-from infra.iam.statements import compact_statements, create_managed_policies
+
+from ..config.state_file import read_state_file
+from ..config.tables import ScheduledFleet, StackTable, WatchedStack
+from .cloudformation import get_state_unconfirmed_arn
+from .fleet_reader import DECRYPT_JUSTIFICATION, allow_state_decryption
+from .nag import suppress_all_resources, suppress_wildcard_arns
+from .reads import deny_parameter_decryption, get_configured_types, get_resource_types
+from .regions import GLOBAL_SERVICES, build_region_condition, get_global_regions
+from .self_protection import deny_bucket_changes
+from .statements import compact_statements, create_managed_policies
 
 ANY_ROLE = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/*"
 

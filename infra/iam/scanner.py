@@ -25,10 +25,11 @@ from driftwarden.reports.storage.keys import (
     build_snapshot_key,
 )
 from driftwarden.state.keys import ControlKeys, StateKeys
-from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.iam.cloudformation import allow_rule_version_reads, allow_stack_reads
-from infra.iam.principals import allow_key_use
-from infra.iam.reads import build_resource_read_statements
+
+from ..config.models import DeploymentDefaults, WatchedStack
+from .cloudformation import allow_rule_version_reads, allow_stack_reads
+from .principals import allow_key_use
+from .reads import build_resource_read_statements
 
 STATE_JUSTIFICATION = "Ownership checks read the state or template of every stack in the account."
 NESTED_STACK_JUSTIFICATION = "Nested stacks are known only at run time. Their names start with `{parent}~`."

@@ -10,14 +10,15 @@ from aws_cdk import aws_iam as iam
 
 from driftwarden.remediation.approval.admin_roles import ADMIN_ROLE_NAMES
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
-from infra.iam.cloudformation import (
+
+from .cloudformation import (
     get_control_locks_arn,
     get_control_unconfirmed_arn,
     get_state_unconfirmed_arn,
 )
-from infra.iam.names import build_name_pattern
-from infra.iam.organization import FORWARDING_RULE
-from infra.iam.reads import READ_POLICY_NAME
+from .names import build_name_pattern
+from .organization import FORWARDING_RULE
+from .reads import READ_POLICY_NAME
 
 _OWN_ARN_PATTERNS = (
     "lambda:{here}:function:{generated}",

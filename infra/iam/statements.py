@@ -10,7 +10,7 @@ from typing import Final
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra.iam.nag import suppress_all_resources, suppress_findings
+from .nag import suppress_all_resources, suppress_findings
 
 _MAX_POLICY_CHARS: Final = 6144
 _MAX_STATEMENT_CHARS: Final = 6020

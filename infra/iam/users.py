@@ -13,11 +13,12 @@ from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, VIEWER_OUTPUT
 from driftwarden.core.model import SourceKind
 from driftwarden.reports.storage.keys import EVENTS, FLEETS, HISTORIES, LATEST, PAGES, REPORTS, RULE_RECORDS
 from driftwarden.state.keys import ControlKeys, StateKeys
-from infra.config.models import ScheduledFleet, WatchedStack
-from infra.iam.cloudformation import ANY_STACK
-from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
-from infra.iam.names import build_name_pattern
-from infra.iam.principals import allow_key_use
+
+from ..config.models import ScheduledFleet, WatchedStack
+from .cloudformation import ANY_STACK
+from .nag import suppress_all_resources, suppress_wildcard_arns
+from .names import build_name_pattern
+from .principals import allow_key_use
 
 _SCANNER_TAG: Final = ("driftwarden:function", "scanner")
 _VIEWED_PREFIXES: Final = (REPORTS, PAGES, LATEST, HISTORIES, EVENTS, FLEETS, RULE_RECORDS)

@@ -14,22 +14,23 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
-from infra.assets.settings_layer import add_settings
-from infra.config.models import ScheduledFleet, WatchedStack
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
-from infra.iam.organization import FORWARDER_ROLE_PREFIX, get_member_role_arn
-from infra.iam.principals import allow_key_use
-from infra.iam.scanner import (
+
+from ..assets.settings_layer import add_settings
+from ..config.models import ScheduledFleet, WatchedStack
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from ..iam.organization import FORWARDER_ROLE_PREFIX, get_member_role_arn
+from ..iam.principals import allow_key_use
+from ..iam.scanner import (
     NESTED_STACK_JUSTIFICATION,
     get_changes_queue_name,
     get_event_bus_arn,
     get_queue_arn,
 )
-from infra.scanner.event_pattern import build_event_pattern
-from infra.scanner.scan_queue import get_scan_queue_name
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction
-from infra.shared.logical_ids import allocate_logical_id, override_logical_id
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction
+from ..shared.logical_ids import allocate_logical_id, override_logical_id
+from .event_pattern import build_event_pattern
+from .scan_queue import get_scan_queue_name
 
 TIMEOUT_MINUTES = 3
 """Enough for a new function instance to load the resource indexes of 10,000 stacks."""

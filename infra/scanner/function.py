@@ -20,18 +20,19 @@ from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.installation import INSTALLATION_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import has_own_name
-from infra.config.models import WatchedStack
-from infra.iam.assets import grant_stack_asset_reads
-from infra.iam.cloudformation import ALL_STACKS_ARN, allow_own_environment_reads, grant_control_read
-from infra.iam.nag import (
+
+from ..config.models import WatchedStack
+from ..iam.assets import grant_stack_asset_reads
+from ..iam.cloudformation import ALL_STACKS_ARN, allow_own_environment_reads, grant_control_read
+from ..iam.nag import (
     XRAY_JUSTIFICATION,
     suppress_all_resources,
     suppress_findings,
     suppress_wildcard_arns,
 )
-from infra.iam.principals import create_service_principal
-from infra.iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption, suppress_secret_patterns
-from infra.iam.scanner import (
+from ..iam.principals import create_service_principal
+from ..iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption, suppress_secret_patterns
+from ..iam.scanner import (
     ATTRIBUTION_JUSTIFICATION,
     NESTED_STACK_JUSTIFICATION,
     OWNER_TOPIC_JUSTIFICATION,
@@ -50,14 +51,14 @@ from infra.iam.scanner import (
     get_stack_id,
     get_state_arns,
 )
-from infra.iam.users import tag_scanner
-from infra.shared.context import (
+from ..iam.users import tag_scanner
+from ..shared.context import (
     LOG_RETENTION_BY_DAYS,
     METRICS_NAMESPACE,
     FunctionResources,
 )
-from infra.shared.function import find_installation, suppress_redundant_dependency_lint
-from infra.shared.logical_ids import allocate_logical_id, override_logical_id
+from ..shared.function import find_installation, suppress_redundant_dependency_lint
+from ..shared.logical_ids import allocate_logical_id, override_logical_id
 
 
 @jsii.implements(lambda_.IDestination)

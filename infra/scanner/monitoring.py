@@ -11,11 +11,11 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.config.models import DeploymentDefaults, WatchedStack
-from infra.iam.scanner import get_stack_id
-from infra.scanner.function import ScannerFunction, create_scan_count_metric
-from infra.scanner.schedule import compute_scan_interval
-from infra.shared.context import METRICS_NAMESPACE
+from ..config.models import DeploymentDefaults, WatchedStack
+from ..iam.scanner import get_stack_id
+from ..shared.context import METRICS_NAMESPACE
+from .function import ScannerFunction, create_scan_count_metric
+from .schedule import compute_scan_interval
 
 MINUTES_PER_HOUR, MINUTES_PER_DAY = 60, 24 * 60
 MAX_MONITORED_INTERVAL = 6 * MINUTES_PER_DAY

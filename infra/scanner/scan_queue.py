@@ -8,11 +8,11 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.config.models import DeploymentDefaults
-from infra.iam.nag import suppress_findings
-from infra.scanner.monitoring import create_alarm
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction
+from ..config.models import DeploymentDefaults
+from ..iam.nag import suppress_findings
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction
+from .monitoring import create_alarm
 
 _MAX_RECEIVE_COUNT = 3
 _MIN_CONCURRENCY = 2

@@ -14,12 +14,13 @@ from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
 from driftwarden.fleet.deployment import ScanTarget, StackScanTarget
-from infra.config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval
-from infra.config.models import ScheduledFleet, WatchedStack
-from infra.iam.principals import allow_key_use, create_service_principal
-from infra.iam.scanner import get_stack_id, get_state_bucket_name
-from infra.shared.context import DeploymentResources
-from infra.shared.logical_ids import allocate_logical_id, override_logical_id
+
+from ..config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval
+from ..config.models import ScheduledFleet, WatchedStack
+from ..iam.principals import allow_key_use, create_service_principal
+from ..iam.scanner import get_stack_id, get_state_bucket_name
+from ..shared.context import DeploymentResources
+from ..shared.logical_ids import allocate_logical_id, override_logical_id
 
 _STACK_WINDOW_PERCENTAGE: Final = 90
 """Part of the interval over which the scans of listed stacks are spread. The rest lets a scan finish."""

@@ -8,10 +8,11 @@ from typing import Any
 from aws_cdk import aws_lambda as lambda_
 
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
-from infra.assets.settings_layer import add_settings
-from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
-from infra.iam.scanner import get_changes_queue_name, get_chat_topic_arn, get_state_bucket_name
-from infra.scanner.schedule import compute_scan_interval
+
+from ..assets.settings_layer import add_settings
+from ..config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+from ..iam.scanner import get_changes_queue_name, get_chat_topic_arn, get_state_bucket_name
+from .schedule import compute_scan_interval
 
 
 def add_stack_settings(

@@ -11,9 +11,9 @@ from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 
-from infra.assets.bundling import BuildTarget
-from infra.config.models import DeploymentDefaults
-from infra.iam.users import UserPolicies
+from ..assets.bundling import BuildTarget
+from ..config.models import DeploymentDefaults
+from ..iam.users import UserPolicies
 
 METRICS_NAMESPACE = "Driftwarden"
 

@@ -7,7 +7,7 @@ from aws_cdk import aws_kms as kms
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.iam.nag import suppress_findings
+from ..iam.nag import suppress_findings
 
 
 class DeadLetterQueue(Construct):

@@ -12,9 +12,10 @@ from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from infra.iam.nag import suppress_findings
-from infra.iam.principals import create_service_principal
-from infra.shared.context import LOG_RETENTION_BY_DAYS, FunctionResources
+
+from ..iam.nag import suppress_findings
+from ..iam.principals import create_service_principal
+from .context import LOG_RETENTION_BY_DAYS, FunctionResources
 
 
 class HandlerFunction(Construct):

@@ -12,7 +12,8 @@ from aws_cdk import aws_s3 as s3
 from constructs import Construct
 
 from driftwarden.reports.storage.keys import EVENTS, PAGES, REPORTS, RUNS
-from infra.iam.nag import suppress_findings
+
+from ..iam.nag import suppress_findings
 
 LockMode: TypeAlias = Literal["governance", "compliance"]
 _SCAN_PREFIXES: Final = (

@@ -8,8 +8,8 @@ from aws_cdk import aws_logs as logs
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources
-from infra.shared.function import suppress_redundant_dependency_lint
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources
+from .function import suppress_redundant_dependency_lint
 
 
 def create_state_machine(

@@ -13,8 +13,9 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
-from infra.config.models import DeploymentDefaults
-from infra.iam.scanner import build_owner_topic_environment, get_chat_topic_name
+
+from ..config.models import DeploymentDefaults
+from ..iam.scanner import build_owner_topic_environment, get_chat_topic_name
 
 
 class NotificationTopic(Construct):

@@ -12,10 +12,11 @@ from constructs import Construct, IConstruct
 
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from infra.assets.bundling import DependencyBundler, SourceBundler, create_code_asset
-from infra.config.models import DeploymentDefaults
-from infra.iam.nag import suppress_findings
-from infra.shared.context import DeploymentResources, FunctionResources
+
+from ..assets.bundling import DependencyBundler, SourceBundler, create_code_asset
+from ..config.models import DeploymentDefaults
+from ..iam.nag import suppress_findings
+from ..shared.context import DeploymentResources, FunctionResources
 
 
 class DeploymentStack(cdk.Stack):

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.reports.storage.keys import RUNS
-from infra.shared.asl import (
+
+from ..shared.asl import (
     LAMBDA_INVOKE,
     LAMBDA_SERVICE_ERRORS,
     LambdaTarget,

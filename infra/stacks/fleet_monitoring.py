@@ -8,16 +8,16 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.config.cron import compute_max_interval
-from infra.config.models import ScheduledFleet
-from infra.scanner.monitoring import (
+from ..config.cron import compute_max_interval
+from ..config.models import ScheduledFleet
+from ..scanner.monitoring import (
     compute_evaluation_periods,
     create_alarm,
     create_graph,
     create_missed_scan_alarm,
     create_search_expression,
 )
-from infra.shared.context import METRICS_NAMESPACE
+from ..shared.context import METRICS_NAMESPACE
 
 SECONDS_PER_DAY = 86_400
 DASHBOARD_METRICS = {

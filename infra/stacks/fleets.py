@@ -25,21 +25,22 @@ from driftwarden.reports.storage.keys import (
     build_rule_record_key,
 )
 from driftwarden.state.keys import ControlKeys
-from infra.config.layout import get_fleets_stack_name
-from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
-from infra.iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
-from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import, list_local_bucket_arns
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
-from infra.iam.organization import (
+
+from ..config.layout import get_fleets_stack_name
+from ..config.models import DeploymentConfig, ScheduledFleet, WatchedStack
+from ..iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
+from ..iam.fleet_reader import grant_account_read, grant_security_hub_import, list_local_bucket_arns
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from ..iam.organization import (
     MEMBER_ROLE_JUSTIFICATION,
     UNIT_ACTIONS,
     allow_fleet_readers,
     get_member_role_arn,
     grant_organization_role,
 )
-from infra.iam.principals import allow_key_use, create_service_principal
-from infra.iam.reads import create_default_read_policies
-from infra.iam.scanner import (
+from ..iam.principals import allow_key_use, create_service_principal
+from ..iam.reads import create_default_read_policies
+from ..iam.scanner import (
     ALERT_ACTIONS,
     OWNER_TOPIC_JUSTIFICATION,
     build_owner_topic_environment,
@@ -49,22 +50,22 @@ from infra.iam.scanner import (
     get_owner_topic_arns,
     get_queue_arn,
 )
-from infra.iam.users import tag_scanner
-from infra.scanner.scan_queue import ScanQueue
-from infra.scanner.schedule import (
+from ..iam.users import tag_scanner
+from ..scanner.scan_queue import ScanQueue
+from ..scanner.schedule import (
     compute_scan_interval,
     create_schedule,
     create_scheduler_role,
     publish_scan_target,
 )
-from infra.scanner.settings import add_fleet_settings
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction, create_log_group
-from infra.shared.state_machine import create_state_machine
-from infra.stacks.base import DeploymentStack, add_code_assets
-from infra.stacks.fleet_definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps, build_fleet_definition
-from infra.stacks.fleet_monitoring import create_fleet_alarms, create_fleet_dashboard
-from infra.stacks.main import DriftwardenStack
+from ..scanner.settings import add_fleet_settings
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction, create_log_group
+from ..shared.state_machine import create_state_machine
+from .base import DeploymentStack, add_code_assets
+from .fleet_definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps, build_fleet_definition
+from .fleet_monitoring import create_fleet_alarms, create_fleet_dashboard
+from .main import DriftwardenStack
 
 SCANNER_WRITE_PREFIXES = (
     "reports",

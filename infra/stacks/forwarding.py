@@ -9,12 +9,13 @@ from aws_cdk import aws_events as events
 from aws_cdk import aws_iam as iam
 
 from driftwarden.fleet.deployment import MEMBER_STACK
-from infra.config.models import DeploymentDefaults
-from infra.iam.organization import FORWARDER_ROLE_PREFIX, FORWARDING_RULE
-from infra.iam.principals import create_service_principal
-from infra.iam.scanner import get_changes_queue_name
-from infra.scanner.event_pattern import build_event_pattern
-from infra.stacks.base import StandaloneTemplate, apply_condition
+
+from ..config.models import DeploymentDefaults
+from ..iam.organization import FORWARDER_ROLE_PREFIX, FORWARDING_RULE
+from ..iam.principals import create_service_principal
+from ..iam.scanner import get_changes_queue_name
+from ..scanner.event_pattern import build_event_pattern
+from .base import StandaloneTemplate, apply_condition
 
 
 class ForwardingStack(StandaloneTemplate):

@@ -9,13 +9,14 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME
-from infra.approval.stack_access import build_revert_denies
-from infra.config.models import DeploymentConfig
-from infra.iam.fleet_reader import list_local_bucket_arns
-from infra.iam.principals import create_hub_principal
-from infra.iam.revert import grant_account_writes
-from infra.shared.context import DeploymentResources
-from infra.stacks.base import apply_condition
+
+from ..approval.stack_access import build_revert_denies
+from ..config.models import DeploymentConfig
+from ..iam.fleet_reader import list_local_bucket_arns
+from ..iam.principals import create_hub_principal
+from ..iam.revert import grant_account_writes
+from ..shared.context import DeploymentResources
+from .base import apply_condition
 
 HUB_REVERTS_PARAMETER: Final = "HubReverts"
 

@@ -18,22 +18,23 @@ from driftwarden.core.deployment_outputs import (
     CONTROL_OUTPUT,
     REPORTS_OUTPUT,
 )
-from infra.approval.construct import ApprovalWorkflow
-from infra.assets.bundling import BuildTarget
-from infra.config.models import DeploymentConfig
-from infra.config.review import iter_warnings
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.names import build_name_pattern
-from infra.iam.users import UserPolicies
-from infra.scanner.change_events import ChangeEventPipeline
-from infra.scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
-from infra.shared.context import DeploymentResources
-from infra.shared.dead_letter_queue import DeadLetterQueue
-from infra.shared.key import EncryptionKey
-from infra.shared.reports_bucket import ReportStorage
-from infra.shared.topics import ChatTopic, NotificationTopic, OwnerTopics
-from infra.stacks.base import DeploymentStack, add_code_assets
-from infra.stacks.hub_reverter import add_hub_reverter
+
+from ..approval.construct import ApprovalWorkflow
+from ..assets.bundling import BuildTarget
+from ..config.models import DeploymentConfig
+from ..config.review import iter_warnings
+from ..iam.nag import suppress_wildcard_arns
+from ..iam.names import build_name_pattern
+from ..iam.users import UserPolicies
+from ..scanner.change_events import ChangeEventPipeline
+from ..scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
+from ..shared.context import DeploymentResources
+from ..shared.dead_letter_queue import DeadLetterQueue
+from ..shared.key import EncryptionKey
+from ..shared.reports_bucket import ReportStorage
+from ..shared.topics import ChatTopic, NotificationTopic, OwnerTopics
+from .base import DeploymentStack, add_code_assets
+from .hub_reverter import add_hub_reverter
 
 
 def create_deployment_resources(

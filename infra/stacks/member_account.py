@@ -14,15 +14,16 @@ from aws_cdk import aws_iam as iam
 from driftwarden.fleet.deployment import MEMBER_STACK
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME
-from infra.config.models import DeploymentConfig
-from infra.iam.fleet_reader import grant_account_read, grant_security_hub_import
-from infra.iam.nag import suppress_wildcard_arns
-from infra.iam.principals import create_hub_principal
-from infra.iam.reads import create_default_read_policies
-from infra.iam.revert import grant_account_writes
-from infra.iam.self_protection import deny_admin_roles, deny_member_resources
-from infra.stacks.base import StandaloneTemplate, apply_condition
-from infra.stacks.quotas import DEFAULT_TOKEN_LENGTH
+
+from ..config.models import DeploymentConfig
+from ..iam.fleet_reader import grant_account_read, grant_security_hub_import
+from ..iam.nag import suppress_wildcard_arns
+from ..iam.principals import create_hub_principal
+from ..iam.reads import create_default_read_policies
+from ..iam.revert import grant_account_writes
+from ..iam.self_protection import deny_admin_roles, deny_member_resources
+from .base import StandaloneTemplate, apply_condition
+from .quotas import DEFAULT_TOKEN_LENGTH
 
 DEFAULT_STATE_BUCKETS: Final = "cdkd-state-*"
 Variant = Literal["member", "reader", "reverter"]

@@ -18,14 +18,15 @@ from aws_cdk import aws_iam as iam
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.deployment import MEMBER_STACK, ORGANIZATION_STACK
 from driftwarden.fleet.organization import ORGANIZATION_ROLE_NAME
-from infra.config.layout import is_whole_organization, list_stack_set_targets
-from infra.config.models import DeploymentConfig
-from infra.iam.fleet_reader import grant_security_hub_import
-from infra.iam.nag import suppress_all_resources
-from infra.iam.organization import LIST_ACTIONS
-from infra.stacks.base import apply_condition
-from infra.stacks.forwarding import ForwardingStack
-from infra.stacks.member_account import DEFAULT_STATE_BUCKETS, RoleTemplate, add_member_template
+
+from ..config.layout import is_whole_organization, list_stack_set_targets
+from ..config.models import DeploymentConfig
+from ..iam.fleet_reader import grant_security_hub_import
+from ..iam.nag import suppress_all_resources
+from ..iam.organization import LIST_ACTIONS
+from .base import apply_condition
+from .forwarding import ForwardingStack
+from .member_account import DEFAULT_STATE_BUCKETS, RoleTemplate, add_member_template
 
 MAX_BODY_BYTES: Final = 51_200
 """Limit of a stack set's `TemplateBody`."""

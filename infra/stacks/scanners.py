@@ -7,16 +7,16 @@ from collections.abc import Sequence
 import aws_cdk as cdk
 from constructs import Construct
 
-from infra.config.layout import get_scanner_stack_name
-from infra.config.models import DeploymentConfig, WatchedStack
-from infra.iam.reads import create_shared_read_policies, uses_default_read_policy
-from infra.scanner.function import ScannerFunction
-from infra.scanner.monitoring import ScannerAlarms
-from infra.scanner.schedule import ScanSchedule, SchedulerRole
-from infra.scanner.settings import add_stack_settings
-from infra.shared.context import FunctionResources
-from infra.stacks.base import DeploymentStack, add_code_assets
-from infra.stacks.main import DriftwardenStack
+from ..config.layout import get_scanner_stack_name
+from ..config.models import DeploymentConfig, WatchedStack
+from ..iam.reads import create_shared_read_policies, uses_default_read_policy
+from ..scanner.function import ScannerFunction
+from ..scanner.monitoring import ScannerAlarms
+from ..scanner.schedule import ScanSchedule, SchedulerRole
+from ..scanner.settings import add_stack_settings
+from ..shared.context import FunctionResources
+from .base import DeploymentStack, add_code_assets
+from .main import DriftwardenStack
 
 
 class ScannerGroup:

@@ -13,11 +13,11 @@ import aws_cdk as cdk
 import click
 from cdk_nag import AwsSolutionsChecks
 
-from infra.assets.bundling import LAMBDA_TARGET, BuildTarget, DependencyBundler, SourceBundler
-from infra.stacks.quotas import check_quotas
-from infra.template.grants import bind_grants
-from infra.template.merge import merge_templates
-from infra.template.stack import REVERTS_PARAMETER, TemplateStack
+from ..assets.bundling import LAMBDA_TARGET, BuildTarget, DependencyBundler, SourceBundler
+from ..stacks.quotas import check_quotas
+from .grants import bind_grants
+from .merge import merge_templates
+from .stack import REVERTS_PARAMETER, TemplateStack
 
 TEMPLATE_FILE: Final = "driftwarden.template.json"
 REVERTS_CONDITION: Final = "RevertsEnabled"

@@ -14,8 +14,9 @@ import aws_cdk as cdk
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.settings import BucketName
 from driftwarden.secrets.fetch import GET_SECRET
-from infra.config.fields import KeyArn, ReadAction, SecretArn
-from infra.iam.reads import PARAMETER_CONTEXT, S3_EXPRESS_SESSION, SECRET_SUFFIX
+
+from ..config.fields import KeyArn, ReadAction, SecretArn
+from ..iam.reads import PARAMETER_CONTEXT, S3_EXPRESS_SESSION, SECRET_SUFFIX
 
 CODE_BUCKET_PREFIX: Final = "driftwarden-code-"
 """The README uploads the archives to such a bucket. The fleet reads them to compare its own stack's code."""

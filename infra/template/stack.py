@@ -15,14 +15,15 @@ from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT, TEMPLATE_PARA
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.core.model import SourceKind
 from driftwarden.version import __version__
-from infra.assets.bundling import LOCAL_TARGET, BuildTarget
-from infra.config.models import DeploymentDefaults, ScheduledFleet
-from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
-from infra.iam.names import KEPT_CHARS
-from infra.library import ApprovalGate, DriftScanner, FleetScanner
-from infra.shared.context import FunctionResources
-from infra.shared.function import HandlerFunction
-from infra.template.grants import SAMPLE_GRANTS, add_grant_parameters
+
+from ..assets.bundling import LOCAL_TARGET, BuildTarget
+from ..config.models import DeploymentDefaults, ScheduledFleet
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from ..iam.names import KEPT_CHARS
+from ..library import ApprovalGate, DriftScanner, FleetScanner
+from ..shared.context import FunctionResources
+from ..shared.function import HandlerFunction
+from .grants import SAMPLE_GRANTS, add_grant_parameters
 
 FLEET: Final = "all"
 REVERTS_PARAMETER: Final = TEMPLATE_PARAMETERS["revert"]
