@@ -66,6 +66,8 @@ setup: .venv/.stamp .emulator/.stamp .tools/.stamp .build/.stamp
 	@$(PY) -m pip --version >/dev/null 2>&1 || $(PYTHON) scripts/make_venv.py .venv
 	@$(PY) $(PIP_INSTALL) --require-hashes -r tests/requirements.txt
 	@$(PY) $(PIP_INSTALL) --no-deps --no-build-isolation --editable .
+	@# The tests and scripts import the handlers by their top-level names, as Lambda does.
+	@echo '$(CURDIR)/functions' > "$$($(PY) -c 'import site; print(site.getsitepackages()[0])')/driftwarden-functions.pth"
 	@touch $@
 
 .emulator/.stamp: tests/e2e/emulator-requirements.txt scripts/make_venv.py
@@ -182,5 +184,5 @@ lock: lock-venv
 	@$(PY) scripts/install_cdk.py --lock
 
 clean:
-	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks demo-report dist infra/cdk.out functions/*.egg-info
+	@rm -rf .venv .emulator .tools .build .cache .mypy_cache .ruff_cache .pytest_cache .hypothesis .benchmarks demo-report build dist infra/cdk.out *.egg-info
 	@find functions infra tests -name __pycache__ -type d -prune -exec rm -rf {} +

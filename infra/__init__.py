@@ -1,4 +1,7 @@
-"""The CDK app that deploys Driftwarden: one scanner, role and schedule per watched stack."""
+"""The CDK app and constructs that deploy Driftwarden.
+
+This package is `infra` in a checkout and `driftwarden_cdk` once installed, so it uses relative imports.
+"""
 
 import os
 from pathlib import Path

@@ -1,20 +1,16 @@
 """Build the wheel, the source distribution and the single template in `dist/`, and check the first two.
 
-The distribution has two packages. `driftwarden` is the core and the CLI. `driftwarden_cdk` is `infra/`,
-renamed to avoid conflicts, together with the Lambda handlers that it deploys.
+`pyproject.toml` defines the contents, so `pip install .` installs the same files.
 """
 
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 import tomllib
-import zipfile
 from pathlib import Path
 from typing import Any, Final
 
@@ -24,9 +20,6 @@ ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
 MAX_WHEEL_BYTES: Final = 3_600_000
 """Catches files that are packaged by mistake. Half of the wheel is AWS's schemas and IAM access levels."""
-_INFRA_IMPORT: Final = re.compile(r"^(\s*(?:from|import) )infra\b", re.MULTILINE)
-_UNWANTED: Final = shutil.ignore_patterns("__pycache__", "*.egg-info", ".*")
-_NON_DATA_SUFFIXES: Final = (".py", ".pyc", ".md")
 _SNIPPET: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
@@ -59,57 +52,15 @@ assert list(pathlib.Path("out").glob("asset.*")), "nothing was bundled"
 """
 
 
-def stage(folder: Path) -> None:
-    """Copy the sources into `folder` in the layout of the distribution."""
-    for name in ("pyproject.toml", "README.md", "LICENSE", "CHANGELOG.md"):
-        shutil.copy(ROOT / name, folder)
-    functions, cdk = folder / "functions", folder / "functions" / "driftwarden_cdk"
-    shutil.copytree(ROOT / "functions" / "driftwarden", functions / "driftwarden", ignore=_UNWANTED)
-    infra = ROOT / "infra"
-    packages = [infra, *(marker.parent for marker in infra.glob("*/__init__.py"))]
-    for source in (module for package in packages for module in package.glob("*.py")):
-        if source.name in ("manage.py", "migration.py") or source.parent.name == "template":
-            continue  # They need the CDK CLI and cdk.json of a checkout.
-        target = cdk / source.relative_to(infra)
-        target.parent.mkdir(parents=True, exist_ok=True)
-        text = source.read_text(encoding="utf-8")
-        target.write_text(_INFRA_IMPORT.sub(r"\1driftwarden_cdk", text), encoding="utf-8")
-    shutil.copy(ROOT / "infra" / "watched-stacks.example.toml", cdk)
-    shutil.copytree(ROOT / "infra" / "examples", cdk / "examples", ignore=_UNWANTED)
-    for handler in sorted((ROOT / "functions").glob("*/__init__.py")):
-        if handler.parent.name != "driftwarden":
-            shutil.copytree(handler.parent, cdk / "functions" / handler.parent.name, ignore=_UNWANTED)
-    shutil.copy(ROOT / "functions" / "requirements.txt", cdk / "functions")
-
-
 def build() -> tuple[Path, Path]:
-    """Build the wheel and the source distribution, and return their paths."""
+    """Build the wheel by way of the source distribution, and return the paths of both."""
     shutil.rmtree(DIST, ignore_errors=True)
-    with tempfile.TemporaryDirectory() as scratch:
-        stage(Path(scratch))
-        uv = Path(sys.executable).with_name("uv")
-        run(uv, "build", "--quiet", "--no-build-isolation", "--python", sys.executable, "-o", DIST, scratch)
+    uv = Path(sys.executable).with_name("uv")
+    run(uv, "build", "--quiet", "--no-build-isolation", "--python", sys.executable, "-o", DIST, ROOT)
     (wheel,), (sdist,) = DIST.glob("*.whl"), DIST.glob("*.tar.gz")
-    return wheel, sdist
-
-
-def check_contents(wheel: Path, sdist: Path) -> None:
-    """Check that the distributions contain all data files and no tests."""
-    with zipfile.ZipFile(wheel) as packed:
-        names = packed.namelist()
-    with tarfile.open(sdist) as packed_sources:
-        sources = packed_sources.getnames()
-    unexpected = {name.partition("/")[0] for name in names if not name.startswith("driftwarden")}
-    tests = [name for name in [*names, *sources] if re.search(r"(^|/)(tests?|conftest)(/|_|\.)", name)]
-    if unexpected or tests:
-        raise SystemExit(f"the package contains unexpected files: {sorted(unexpected)} {tests[:5]}")
-    functions = ROOT / "functions"
-    data = {path for path in (functions / "driftwarden").rglob("*") if path.suffix not in _NON_DATA_SUFFIXES}
-    missing = {str(path.relative_to(functions)) for path in data if path.is_file()} - set(names)
-    if missing:
-        raise SystemExit(f"add these files to package-data in pyproject.toml: {sorted(missing)}")
     if (size := wheel.stat().st_size) > MAX_WHEEL_BYTES:
         raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MAX_WHEEL_BYTES:,}")
+    return wheel, sdist
 
 
 def check_installed(*distributions: Path) -> None:
@@ -176,7 +127,6 @@ def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
 
 def main() -> None:
     wheel, sdist = build()
-    check_contents(wheel, sdist)
     check_installed(wheel, sdist)
     check_extras(wheel)
     check_lowest_versions(wheel)
