@@ -88,7 +88,7 @@ def test_add_remove_redeploy_and_destroy() -> None:
         assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
         assert len(output.splitlines()) < 150
         assert terminal.list_scheduled() == ["Network", "fleet"]
-        assert "Fix: Run `driftwarden scan Network`" in terminal.run_cli("doctor").out
+        assert "Fix: Run `driftwarden scan Network --account" in terminal.run_cli("doctor").out
         results = terminal.run_cli("scan", "--json").reports
         assert {result["name"]: result["exitStatus"] for result in results} == {"Network": 0, "Ledger": 0}, (
             results

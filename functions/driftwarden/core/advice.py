@@ -10,7 +10,7 @@ import shlex
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.model import SourceKind, StackId
 
 DEFAULT_DEPLOYMENT: Final = "Driftwarden"
 
@@ -86,3 +86,10 @@ def format_cli_command(deployment: str, *arguments: str) -> str:
     """Return a shell-quoted `driftwarden` command line that addresses a deployment."""
     option = () if deployment == DEFAULT_DEPLOYMENT else ("--deployment", deployment)
     return shlex.join(("driftwarden", *arguments, *option))
+
+
+def format_stack_command(deployment: str, verb: str, stack: StackId) -> str:
+    """Return a `scan` or `explain` command that tells the stack from others of the same name."""
+    account = ("--account", stack.account) if stack.account else ()
+    location = (*account, "--stack-region", stack.region, "--source", stack.source.value)
+    return format_cli_command(deployment, verb, stack.name, *location)

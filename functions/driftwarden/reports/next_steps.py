@@ -13,12 +13,13 @@ from driftwarden.core.advice import (
     REPLACE_LEAKED_KEY,
     SOURCE_ADVICE,
     format_cli_command,
+    format_stack_command,
 )
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
 from driftwarden.resources.registry import get_declaration
@@ -150,10 +151,8 @@ class StackCommands:
         )
 
     def format_stack_command(self, verb: str) -> str:
-        """Return a `scan` or `explain` command that tells the stack from others of the same name."""
-        account = ("--account", self.account) if self.account else ()
-        location = (*account, "--stack-region", self.ref.region, "--source", self.ref.source.value)
-        return format_cli_command(self.deployment, verb, self.ref.name, *location)
+        """Return a `scan` or `explain` command for the stack."""
+        return format_stack_command(self.deployment, verb, StackId.from_ref(self.ref, self.account))
 
     def format_drift(self, *arguments: str) -> str:
         """Return a `drift` command that compares as the scanner does."""

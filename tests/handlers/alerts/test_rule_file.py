@@ -271,6 +271,7 @@ class TestIgnoreCommand:
             assert len(fleet.run()) == 1
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
         assert "3 low, in 3 stack(s)" in result.out
+        assert f"driftwarden scan Shop0 --account {ACCOUNT} --stack-region us-east-1" in result.output
         self.tag(fleet, *STACKS)
         alerts = fleet.account.scan("Shop0")
         fleet.receive_alerts()

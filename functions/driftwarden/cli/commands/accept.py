@@ -13,7 +13,7 @@ from driftwarden.cli.commands.session import FAILED, CommandSession, load_ignore
 from driftwarden.cli.commands.stored_finding import StoredFinding, find_stored_stack, load_stored_finding
 from driftwarden.cli.source_selection import locate_control_bucket, switch_source
 from driftwarden.cli.stack_search import StackSearch
-from driftwarden.core.advice import format_cli_command
+from driftwarden.core.advice import format_cli_command, format_stack_command
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched, UsageError
 from driftwarden.core.finding_ids import compute_finding_id, is_finding_id
 from driftwarden.core.formatting.lines import format_change_lines
@@ -140,7 +140,7 @@ class _AcceptCommand:
         except DriftwardenError as error:
             problem = error
         if problem:
-            command = self._format_command("scan", self.stored.stack.name)
+            command = format_stack_command(self.options["deployment"], "scan", self.stored.stack)
             self.session.out.warn(f"`status` shows this after the next scan, or after `{command}`. {problem}")
 
     def _print_entry(self, logical_id: str, entry: AcceptanceEntry) -> None:

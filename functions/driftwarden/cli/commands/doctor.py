@@ -15,6 +15,7 @@ from driftwarden.cli.commands.doctor_check import Check, build_failure, catch_er
 from driftwarden.cli.commands.doctor_monitoring import check_monitoring
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
+from driftwarden.core.advice import format_stack_command
 from driftwarden.core.deployment_outputs import TEMPLATE_PARAMETERS
 from driftwarden.core.errors import ConfigurationError, CredentialsError, StateBucketNotFound
 from driftwarden.core.exit_codes import INCOMPLETE
@@ -234,7 +235,7 @@ def _check_scans(name: str, deployment: Deployment, targets: Mapping[StackId, Sc
         account = "" if stack.account == deployment.clients.account_id else f", {stack.account}"
         source = "" if stack.source == SourceKind.CDKD else ", CloudFormation"
         label = f"{stack.name} ({stack.region}{account}{source})"
-        command = deployment.format_command("scan", targets[stack].name)
+        command = format_stack_command(deployment.main.name, "scan", stack)
         checks = [_check_last_scan(f"last scan of {label}", report, targets[stack].interval_minutes, command)]
         if report and not report.error:
             checks.append(_check_permissions(f"permissions for {label}", report, command))

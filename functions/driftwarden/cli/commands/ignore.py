@@ -15,6 +15,7 @@ from driftwarden.cli.commands.scanner_data import require_reports_bucket
 from driftwarden.cli.commands.session import FAILED, MAX_CONCURRENT_LOADS, CommandSession
 from driftwarden.cli.commands.stored_finding import StoredFinding, require_stored_finding
 from driftwarden.cli.table import format_table
+from driftwarden.core.advice import format_stack_command
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_path, parse_path
@@ -73,6 +74,8 @@ def run_ignore(session: CommandSession, options: Mapping[str, Any]) -> int:
         session.out.print_line("Nothing was changed.")
         return FAILED
     save_rule_file(session, control, new, stored)
+    command = format_stack_command(options["deployment"], "scan", target.stack)
+    session.out.print_note(f"`status` changes with each stack's next scan. To scan this one now: {command}")
     return 0
 
 
