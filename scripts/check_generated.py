@@ -11,6 +11,7 @@ from driftwarden.notifications.sinks import eventbridge
 from driftwarden.remediation.approval import documents
 from driftwarden.reports import document
 from scripts import (
+    generate_cli_reference,
     generate_config_reference,
     generate_editable_paths,
     generate_iam_access_levels,
@@ -35,6 +36,7 @@ def main() -> int:
     for path, text in (
         (generate_type_reference.TARGET, generate_type_reference.render_page()),
         (generate_rule_reference.TARGET, generate_rule_reference.render_page()),
+        (generate_cli_reference.TARGET, generate_cli_reference.render_page()),
         (generate_config_reference.TARGET, generate_config_reference.render_page()),
         (generate_editable_paths.TARGET, generate_editable_paths.render_document()),
         (REPORT_SCHEMA, document.render_schema()),

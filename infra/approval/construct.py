@@ -121,9 +121,10 @@ class ApprovalWorkflow(Construct):
             "RevertStateMachineArn": self.revert.state_machine_arn,
             "RunStateMachineArn": self.run.state_machine_arn,
             "DecideStateMachineArn": self.decide.state_machine_arn,
-            "ApprovalsTopicArn": self.topic.topic_arn,
         }.items():
             cdk.CfnOutput(self, key, key=key, value=value)
+        key, description = "ApprovalsTopicArn", "SNS topic for approval requests and their outcomes."
+        cdk.CfnOutput(self, key, key=key, value=self.topic.topic_arn, description=description)
 
     def _build_arns(self) -> GateArns:
         """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""

@@ -63,8 +63,15 @@ class UserPolicies:
         self._allow(self._both, ["s3:GetObject"], [f"{reports}/{prefix}*" for prefix in _VIEWED_PREFIXES])
         self._allow_control(control, ControlKeys(ANY_STACK.account), key)
         self._allow_scans(name)
-        cdk.CfnOutput(scope, VIEWER_OUTPUT, key=VIEWER_OUTPUT, value=self.viewers.managed_policy_arn)
-        cdk.CfnOutput(scope, RESPONDER_OUTPUT, key=RESPONDER_OUTPUT, value=self.responders.managed_policy_arn)
+        for output, policy, text in (
+            (VIEWER_OUTPUT, self.viewers, "IAM policy for people who read findings and reports."),
+            (
+                RESPONDER_OUTPUT,
+                self.responders,
+                "IAM policy to also scan, accept, ignore and request reverts.",
+            ),
+        ):
+            cdk.CfnOutput(scope, output, key=output, value=policy.managed_policy_arn, description=text)
 
     def allow_state_buckets(self, tables: Iterable[WatchedStack | ScheduledFleet]) -> None:
         """Allow the rules and acceptances of this account's cdkd stacks, but not their state."""

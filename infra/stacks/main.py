@@ -82,10 +82,13 @@ def create_deployment_resources(
     )
     if config.uses_chat:
         create_chat_topic(scope, common)
-    cdk.CfnOutput(scope, REPORTS_OUTPUT, key=REPORTS_OUTPUT, value=common.reports.bucket_name)
-    cdk.CfnOutput(scope, CONTROL_OUTPUT, key=CONTROL_OUTPUT, value=common.control.bucket_name)
-    cdk.CfnOutput(scope, ALERTS_OUTPUT, key=ALERTS_OUTPUT, value=common.alerts.topic_arn)
-    cdk.CfnOutput(scope, ALARMS_OUTPUT, key=ALARMS_OUTPUT, value=common.alarms.topic_arn)
+    for key, value, description in (
+        (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
+        (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
+        (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
+        (ALARMS_OUTPUT, common.alarms.topic_arn, "SNS topic for alarms about Driftwarden itself."),
+    ):
+        cdk.CfnOutput(scope, key, key=key, value=value, description=description)
     return common
 
 
@@ -93,7 +96,8 @@ def create_chat_topic(scope: Construct, common: DeploymentResources) -> None:
     """Create the chat topic with its alarm and output."""
     chat = ChatTopic(scope, "Chat", key=common.key, defaults=common.defaults)
     create_delivery_alarm(chat, chat.topic, "a chat message", common.alarms)
-    cdk.CfnOutput(scope, CHAT_OUTPUT, key=CHAT_OUTPUT, value=chat.topic.topic_arn)
+    description = "SNS topic to connect to Slack or Microsoft Teams."
+    cdk.CfnOutput(scope, CHAT_OUTPUT, key=CHAT_OUTPUT, value=chat.topic.topic_arn, description=description)
 
 
 class DriftwardenStack(DeploymentStack):

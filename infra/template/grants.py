@@ -36,10 +36,10 @@ _BUCKETS, _SECRETS, _KEYS, _ACTIONS = (
     for setting in ("asset_buckets", "secrets", "secret_kms_key_arns", "extra_read_actions")
 )
 _PARAMETERS: Final[dict[str, tuple[Any, str]]] = {
-    _BUCKETS: (BucketName, "names of further buckets with function code or definitions"),
-    _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that the scanner may read"),
+    _BUCKETS: (BucketName, "names of buckets with your Lambda code or API and state machine definitions"),
+    _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that scanners may read"),
     _KEYS: (KeyArn, "ARNs of the KMS keys that encrypt those secrets, or Lambda environments"),
-    _ACTIONS: (ReadAction, f"further Describe, List or Get actions, except {GET_SECRET}"),
+    _ACTIONS: (ReadAction, f"more Describe, List or Get actions that scanners may call, except {GET_SECRET}"),
 }
 _DENY_WRITE_SESSIONS: Final = {
     "Sid": "DenyDirectoryBucketWrites",

@@ -67,8 +67,11 @@ class TemplateStack(cdk.Stack):
         if revert:
             gate = ApprovalGate(self, "Approval", scanner=scanner, fleets=[fleet])
             self._stop_executions_on_deletion(gate, provider)
-            cdk.CfnOutput(self, "RequesterPolicyArn", value=gate.requesters.managed_policy_arn)
-            cdk.CfnOutput(self, "ApproverPolicyArn", value=gate.approvers.managed_policy_arn)
+            for key, policy, text in (
+                ("RequesterPolicyArn", gate.requesters, "IAM policy for people who request reverts."),
+                ("ApproverPolicyArn", gate.approvers, "IAM policy for people who approve or reject reverts."),
+            ):
+                cdk.CfnOutput(self, key, value=policy.managed_policy_arn, description=text)
         self._is_constructed = True
 
     @property
@@ -81,7 +84,8 @@ class TemplateStack(cdk.Stack):
         email = cdk.CfnParameter(
             self,
             TEMPLATE_PARAMETERS["alert_subscriptions"],
-            description="Receives alerts, alarms and approval requests. Confirm each subscription.",
+            description="The address that receives alerts, alarms and approval requests. AWS sends it one "
+            "message for each topic. Confirm all of them.",
             allowed_pattern=r"[^@\s:/]+@[^@\s]+",
             constraint_description="must be an email address",
         )
@@ -97,9 +101,9 @@ class TemplateStack(cdk.Stack):
         cdk.CfnParameter(
             self,
             REVERTS_PARAMETER,
-            description="Whether to create the approval gate and a role that applies approved reverts. yes "
-            f"covers CloudFormation stacks. With {_WITH_CDKD}, whoever can write cdkd's state chooses what "
-            "a revert writes.",
+            description="Whether to create the approval gate and the revert role. Choose yes to revert "
+            f"CloudFormation stacks. Choose {_WITH_CDKD} to also revert cdkd stacks. Anyone who can write "
+            "cdkd's state can then choose what a revert writes.",
             allowed_values=["yes", _WITH_CDKD, "no"],
             default="no",
         )
@@ -107,7 +111,8 @@ class TemplateStack(cdk.Stack):
         heartbeat = cdk.CfnParameter(
             self,
             TEMPLATE_PARAMETERS["heartbeat_url"],
-            description="Optional: the URL of a dead man's switch. It gets a request after each hourly run.",
+            description="Optional: the URL of a monitor that tells you when scans stop. It gets a request "
+            "after each hourly run. Anyone who can describe this stack can see the URL.",
             default="",
             allowed_pattern=r"(https://[!#-\[\]-~]{1,500})?",
             constraint_description="must be an HTTPS URL",

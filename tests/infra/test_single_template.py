@@ -16,6 +16,7 @@ from infra.assets.bundling import LAMBDA_TARGET
 from infra.stacks.quotas import MAX_INLINE_POLICY_CHARS
 from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, REVERTS_CONDITION, build_template
 from infra.template.merge import merge_templates
+from scripts import generate_template_reference
 from tests.infra.simulator import ACCOUNT, ALLOWED, EXPLICITLY_DENIED, REGION, Request, simulate
 from tests.infra.templates import to_list
 
@@ -35,6 +36,10 @@ class TestTemplate:
         functions = find_resources(template, "AWS::Lambda::Function")
         variables = (function["Properties"]["Environment"]["Variables"] for function in functions)
         assert {item["DRIFTWARDEN_INSTALLATION"] for item in variables} == {"template"}
+
+    def test_reference_page_is_up_to_date(self, template: dict[str, Any]) -> None:
+        page = generate_template_reference.TARGET.read_text(encoding="utf-8")
+        assert page == generate_template_reference.render_page(template), "run `make schemas`"
 
     def test_cfn_lint_finds_nothing(self, template: dict[str, Any]) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.

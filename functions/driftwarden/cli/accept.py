@@ -14,7 +14,7 @@ from driftwarden.secrets import Redactor
 
 @click.command(cls=SectionedCommand)
 @click.argument("finding_id", metavar="ID")
-@click.option("--reason", default="", help="Why the change stays. Alerts and reports show it.")
+@click.option("--reason", default="", help="Why the value is correct. Required, except with --withdraw.")
 @click.option("--withdraw", is_flag=True, help="Withdraw the finding's acceptance, so that it alerts again.")
 @click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
 @reports_option
@@ -22,9 +22,10 @@ from driftwarden.secrets import Redactor
 @connection_options
 @click.pass_obj
 def accept(redactor: Redactor, /, **options: Any) -> int:
-    """Accept a finding's live value as the expected one, or withdraw that.
+    """Accept a finding's live value as correct, so that it stops alerting.
 
-    Another value is a new finding. The template does not change, so a deployment can overwrite the value.
+    If the value changes again, you get a new finding. The template stays as it is, so a deploy can overwrite
+    the value. To put the value in the template, use `keep`.
     """
     from driftwarden.cli.commands.accept import run_accept
 

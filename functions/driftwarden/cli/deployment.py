@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 @click.command()
-@click.argument("stacks", nargs=-1)
+@click.argument("stacks", nargs=-1, metavar="[STACK]...")
 @click.option(
     "--subscribe",
     multiple=True,
@@ -49,10 +49,13 @@ def init(
     output: Path | None,
     **options: Any,
 ) -> int:
-    """Write a deployment configuration with a scanner per named stack, or one fleet for all stacks.
+    """Write a configuration file, from which `make deploy` creates a deployment.
 
-    It lists the secrets that the stacks reference, for you to review. No secret value is read, and an
-    existing file is never overwritten.
+    Each stack that you name gets a scanner of its own. Without names, the file has one fleet for all stacks.
+    You do not need this command if you use the single template.
+
+    The file lists the secrets that the stacks reference, for you to review. The command reads no secret
+    value, and never overwrites a file.
     """
     from driftwarden.cli.commands.init import write_config
 
@@ -70,18 +73,19 @@ def init(
     multiple=True,
     metavar="REGION",
     callback=check_regions,
-    help="Region of the stack.",
+    help="Region of the stack, if several watched stacks have its name; may be repeated.",
 )
 @source_option
 @deployment_options
 @click.pass_obj
 def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **options: Any) -> int:
-    """Scan watched stacks now with the deployed scanners, and show the results.
+    """Make the deployment scan now, and print the results.
 
-    Name a stack in any account and region, or a fleet. Without names, everything is scanned. `status` shows
-    the results at once. A listed stack alerts at once, and a fleet's stack with the fleet's next run.
+    Name a watched stack in any account and region, or a fleet. Without names, all watched stacks are scanned.
+    To scan with your own credentials instead, use `drift`.
 
-    Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete or scan skipped.
+    `status` shows the results at once. A stack in a fleet alerts with the fleet's next run, and a listed
+    stack alerts at once.
     """
     from driftwarden.cli.commands.scan_now import scan_now
     from driftwarden.fleet.deployment import find_deployment
@@ -96,9 +100,9 @@ def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **op
 @deployment_options
 @click.pass_obj
 def doctor(redactor: Redactor, /, *, deployment: str, profile: str | None, as_json: bool) -> int:
-    """Check that a deployment works, without changing anything.
+    """Check that a deployment scans and can send alerts.
 
-    Exit status: 1 if a check failed, otherwise 0. Drift is not a failure.
+    It changes nothing. Each warning or failure is followed by its fix.
     """
     from driftwarden.cli.commands.doctor import print_checks, run_checks
 

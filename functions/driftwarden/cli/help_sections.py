@@ -17,17 +17,18 @@ COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Reference and tools": ("permissions", "completion"),
 }
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "What to scan": ("--all", "--source", "--stack-region", "--only"),
-    "What is deployed": ("--parameters", "--tags", "--change-set"),
+    "What to scan": ("--all", "--stack-region", "--only"),
+    "What the deploy passes": ("--parameters", "--tags", "--change-set"),
     "Which file to change": ("--template", "--write"),
-    "What counts as drift": ("--strict", "--undeclared", "--fail-on", "--ignore-file"),
+    "What counts as drift": ("--undeclared", "--fail-on", "--ignore-file"),
     "Output": ("--json", "--format", "--output", "--verbose"),
     "Accept or revert": (
         "--accept", "--reason", "--expires", "--revert", "--remove-undeclared", "--concurrency",
         "--dry-run", "--yes",
     ),
-    "Storage": ("--deployment", "--state-bucket", "--state-prefix", "--control-bucket", "--reports-bucket"),
     "AWS access": ("--profile", "--role-arn"),
+    "Deployment": ("--deployment", "--control-bucket", "--reports-bucket"),
+    "If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict"),
 }  # fmt: skip
 REPLACEMENTS: Final[Mapping[str, str]] = {
     **dict.fromkeys(

@@ -26,7 +26,7 @@ from driftwarden.secrets import Redactor
     "--template",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="The stack's CloudFormation or SAM template. For a CDK app, its cloud assembly. Default: cdk.out.",
+    help="The stack's CloudFormation or SAM template, or the output of `cdk synth`. Default: cdk.out.",
 )
 @click.option("--write", is_flag=True, help="Change the file. Otherwise the diff is only printed.")
 @click.option(
@@ -43,12 +43,10 @@ from driftwarden.secrets import Redactor
 @connection_options
 @click.pass_obj
 def keep(redactor: Redactor, /, **options: Any) -> int:
-    """Write manual edits into the stack's template.
+    """Write live values into the stack's template, for example after a hotfix.
 
-    Prints a diff that makes the file declare the live values, with read-only access to AWS. For a CDK app, it
-    prints the construct and the value to set.
-
-    Exit status: 0 all selected findings are kept or already declared, 1 an error, 2 a finding is refused.
+    It prints a diff of your template file, and applies it if you add --write. For a CDK app, it prints the
+    construct and the value to set. It changes nothing in AWS.
     """
     from driftwarden.cli.commands.keep import run_keep
 

@@ -16,7 +16,7 @@ from driftwarden.cli.accept import accept
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
-from driftwarden.cli.examples import add_help_examples, completion
+from driftwarden.cli.examples import add_epilogs, completion
 from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup, format_usage_error
 from driftwarden.cli.keep import keep
 from driftwarden.cli.options import (
@@ -96,7 +96,14 @@ def _interrupt_on_sigterm() -> Iterator[None]:
 @click.group(cls=SectionedGroup)
 @click.version_option(__version__, prog_name="driftwarden")
 def program() -> None:
-    """Detect and remediate drift in AWS stacks deployed by CloudFormation or cdkd."""
+    """Find and revert drift: changes to AWS resources that no deploy made.
+
+    Driftwarden compares CloudFormation stacks, including those of the CDK and SAM, with their live resources.
+    It also supports cdkd, a tool that deploys CDK apps without CloudFormation.
+
+    `drift`, `predeploy`, `keep`, `explain` and `permissions` need only AWS credentials. To scan on a schedule
+    and get alerts, install Driftwarden in your account. That installation is called a deployment.
+    """
 
 
 for command in (
@@ -117,20 +124,20 @@ for command in (
 
 
 @program.command(cls=SectionedCommand)
-@click.argument("stacks", nargs=-1)
-@click.option("--all", "every", is_flag=True, help="Scan every stack, of both sources.")
+@click.argument("stacks", nargs=-1, metavar="[STACK]...")
+@click.option("--all", "every", is_flag=True, help="Scan all stacks.")
 @stack_regions_option
 @json_option
 @click.option(
     "--undeclared",
     type=click.Choice(["report", "drift", "ignore"]),
-    help="How to treat undeclared and addition findings. Default: report, or drift with --strict.",
+    help="Whether undeclared values and additions are only reported, count as drift, or are left out. "
+    "Default: drift. For cdkd without --strict: report.",
 )
 @click.option(
     "--strict",
     is_flag=True,
-    help="Scan as a deployed scanner does: use its snapshot, and count templateMismatch, undeclared and "
-    "addition findings as drift. Always on for CloudFormation.",
+    help="Scan cdkd stacks like CloudFormation stacks: use the snapshot, and count every finding as drift.",
 )
 @deployment_option
 @ignore_file_option
@@ -147,12 +154,13 @@ for command in (
 @connection_options
 @click.pass_obj
 def drift(redactor: Redactor, /, **options: Any) -> int:
-    """Compare what stacks declare with AWS. Name stacks, patterns ('Shop-*') or construct paths.
+    """Scan stacks from this computer, and print their drift.
 
-    Findings of the kinds modified and deleted are drift, and so is every critical finding.
+    Name stacks, patterns such as 'Shop-*', or CDK construct paths. You can omit the name if there is only one
+    stack. Nothing is changed unless you add --revert or --accept. Both print a plan and ask first.
 
-    Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete for a reason you can fix. With
-    --accept or --revert: 0 success, 1 an error, 2 a resource could not be reverted.
+    In a CloudFormation stack, every finding counts as drift unless it is suppressed. In a cdkd stack, only
+    modified values, deleted resources and critical findings count, unless you add --strict.
     """
     from driftwarden.cli.commands.drift import run_drift
 
@@ -180,21 +188,24 @@ def _check_drift_options(options: dict[str, Any]) -> None:
 
 @program.command()
 @click.argument("target", metavar="ID|CONSTRUCT_PATH|STACK")
-@click.argument("resource", default="")
+@click.argument("resource", default="", metavar="[LOGICAL_ID]")
 @account_option
 @stack_regions_option
 @reports_option
 @deployment_option
-@click.option("--json", "as_json", is_flag=True, help="Print only the live properties, with secrets masked.")
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print only the live values, as JSON with secrets masked."
+)
 @connection_options
 @click.pass_obj
 def explain(redactor: Redactor, /, **options: Any) -> int:
-    """Show one resource's drift, who changed it, and how to revert, accept or ignore the change.
+    """Show a finding's values, who made the edit, and how to respond.
 
-    Name the id of a finding, a construct path, or a stack and a logical id. An id is found in any source and
-    region, and in any account that the deployment watches. --verbose adds the decision about each value.
+    Name a finding's id, a stack and a logical id, or a CDK construct path. An id is enough for any account
+    and region that the deployment watches. --verbose adds why each value is or is not a finding.
 
-    With only a stack, show whether it is watched, its last scan, and why each finding did or did not alert.
+    If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
+    or did not alert.
     """
     from driftwarden.cli.commands.explain import run_explain
 
@@ -244,7 +255,7 @@ def types(*, names: tuple[str, ...]) -> int:
 @click.option("--jsonl", is_flag=True, required=True, help="One JSON object per line on stdin and stdout.")
 @click.option("--why", is_flag=True, help="Include the decision about each path, and its rule.")
 def compare(*, jsonl: bool, why: bool) -> int:
-    """Compare recorded and live properties offline."""
+    """Compare expected and live values offline."""
     from driftwarden.cli.offline_compare import compare_lines
 
     for verdict in compare_lines(sys.stdin.buffer, why=why):
@@ -252,4 +263,4 @@ def compare(*, jsonl: bool, why: bool) -> int:
     return 0
 
 
-add_help_examples(program)
+add_epilogs(program)

@@ -68,7 +68,7 @@ stack_regions_option = click.option(
     multiple=True,
     metavar="REGION",
     callback=check_regions,
-    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, and for cdkd any region.",
+    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION. For cdkd: any region.",
 )
 
 account_option = click.option(
@@ -81,7 +81,8 @@ account_option = click.option(
 reports_option = click.option(
     "--reports-bucket",
     envvar=["DRIFTWARDEN_REPORTS_BUCKET", "REPORTS_BUCKET"],
-    help="Bucket that stores reports, snapshots and finding history.",
+    metavar="NAME",
+    help="Bucket with the reports and snapshots. Default: the deployment's.",
 )
 
 
@@ -90,30 +91,52 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 source_option = click.option(
     "--source",
     type=click.Choice([kind.value for kind in SourceKind]),
-    help="Search only the stacks of this tool. A named state bucket implies cdkd.",
+    help="Only the stacks that this tool deploys. Default: both, or cdkd if you name a state bucket.",
 )
 
+_profile_option = click.option("--profile", metavar="NAME", help="AWS profile to use.")
+
 connection_options = _combine_options(
-    source_option,
     click.option(
         "--control-bucket",
-        help="Bucket for acceptances and ignore rules of CloudFormation stacks. Default: the deployment's.",
+        metavar="NAME",
+        help="Bucket with the acceptances and the rule file. Default: the deployment's.",
     ),
-    click.option("--state-bucket", envvar="CDKD_STATE_BUCKET", help="S3 bucket with the cdkd state."),
-    click.option("--state-prefix", default="cdkd", show_default=True, help="Key prefix of the state."),
-    click.option("--profile", help="AWS profile."),
-    click.option("--role-arn", envvar="CDKD_ROLE_ARN", help="IAM role to assume first."),
+    _profile_option,
+    click.option(
+        "--role-arn",
+        envvar="CDKD_ROLE_ARN",
+        metavar="ARN",
+        help="IAM role to assume, for example in another account.",
+    ),
     click.option("--region", hidden=True),
-    click.option("--verbose", is_flag=True, help="List each gap with its reason, and print debug lines."),
+    click.option("--verbose", is_flag=True, help="Also list what was not compared, and print debug lines."),
+    source_option,
+    click.option(
+        "--state-bucket",
+        envvar="CDKD_STATE_BUCKET",
+        metavar="NAME",
+        help="Only for cdkd: its state bucket. Default: cdkd-state-ACCOUNT.",
+    ),
+    click.option(
+        "--state-prefix",
+        default="cdkd",
+        show_default=True,
+        help="Only for cdkd: the key prefix of its state.",
+    ),
 )
 
 deployment_option = click.option(
-    "--deployment", default="Driftwarden", show_default=True, help="The deployment's stack, in any region."
+    "--deployment",
+    default="Driftwarden",
+    show_default=True,
+    metavar="NAME",
+    help="Name of the stack in which Driftwarden is installed, in any region.",
 )
 
 deployment_options = _combine_options(
     deployment_option,
-    click.option("--profile", help="AWS profile."),
+    _profile_option,
     json_option,
 )
 
@@ -129,13 +152,13 @@ fail_on_option = click.option(
     "--fail-on",
     type=click.Choice([level.value for level in SeverityLevel]),
     callback=lambda context, parameter, value: value and SeverityLevel(value),
-    help="Minimum severity that fails the run, for every kind of finding.",
+    help="Lowest severity that causes exit status 1.",
 )
 
 ignore_file_option = click.option(
     "--ignore-file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Read ignore rules from this file instead of the state or control bucket.",
+    help="Use this rule file instead of the stored one.",
 )
 
 _OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
@@ -146,7 +169,7 @@ detection_options = _combine_options(
         "output_format",
         type=click.Choice(_OUTPUT_FORMATS),
         metavar="NAME",
-        help=f"Output format: {', '.join(_OUTPUT_FORMATS)}. --json is --format json.",
+        help=f"Output format: {', '.join(_OUTPUT_FORMATS)}.",
     ),
     output_option,
     fail_on_option,
@@ -161,8 +184,12 @@ def _parse_expiry(context: click.Context, parameter: click.Parameter, value: dat
 
 
 remediation_options = _combine_options(
-    click.option("--accept", is_flag=True, help="Record the live values as expected."),
-    click.option("--reason", default="", help="With --accept: why. Reports and alerts show it."),
+    click.option(
+        "--accept", is_flag=True, help="Accept the live values as correct. The template stays as it is."
+    ),
+    click.option(
+        "--reason", default="", help="With --accept: why the values are correct. Reports and alerts show it."
+    ),
     click.option(
         "--expires",
         type=click.DateTime(["%Y-%m-%d"]),
@@ -170,15 +197,20 @@ remediation_options = _combine_options(
         callback=_parse_expiry,
         help="With --accept: the last day (UTC) on which the values are accepted.",
     ),
-    click.option("--revert", is_flag=True, help="Restore the recorded values in AWS."),
+    click.option("--revert", is_flag=True, help="Set the live values back to the expected values."),
     click.option(
         "--remove-undeclared",
         is_flag=True,
-        help="With --revert: also remove values added outside the template.",
+        help="With --revert: also remove undeclared values and additions.",
     ),
     click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan."),
     click.option(
-        "--concurrency", type=click.IntRange(min=1), default=4, help="Concurrent updates (--revert)."
+        "--concurrency",
+        type=click.IntRange(min=1),
+        default=4,
+        show_default=True,
+        metavar="N",
+        help="With --revert: how many resources to update at once.",
     ),
     click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation."),
 )

@@ -24,18 +24,18 @@ from driftwarden.secrets import Redactor
 
 
 @click.command(cls=SectionedCommand)
-@click.argument("arguments", nargs=-1, required=True, metavar="ASSEMBLY_OR_TEMPLATE [STACK]...")
+@click.argument("arguments", nargs=-1, required=True, metavar="TEMPLATE|FOLDER [STACK]...")
 @click.option(
     "--parameters",
     multiple=True,
     metavar="[STACK:]KEY=VALUE",
-    help="A parameter that the deployment passes; may be repeated. Others keep their deployed values.",
+    help="A parameter that the deploy passes; may be repeated. Others keep their deployed values.",
 )
 @click.option(
     "--tags",
     multiple=True,
     metavar="KEY=VALUE",
-    help="A stack tag that the deployment passes; may be repeated.",
+    help="A stack tag that the deploy passes; may be repeated.",
 )
 @click.option(
     "--change-set", metavar="NAME", help="Check this change set. The only argument is then the stack."
@@ -43,7 +43,7 @@ from driftwarden.secrets import Redactor
 @stack_region_option
 @json_option
 @click.option(
-    "--format", "output_format", type=click.Choice(["text", "json", "markdown"]), help="Output format."
+    "--format", "output_format", type=click.Choice(["text", "json", "markdown"]), help="Default: text."
 )
 @output_option
 @fail_on_option
@@ -53,12 +53,11 @@ from driftwarden.secrets import Redactor
 @connection_options
 @click.pass_obj
 def predeploy(redactor: Redactor, /, *, as_json: bool, output_format: str | None, **options: Any) -> int:
-    """Warn before a deployment undoes a manual edit.
+    """Warn before a deploy overwrites an edit.
 
-    Compares deployed, live and new values, with read-only access. Each finding, even an accepted or ignored
-    one, is adopted, overwritten, may be overwritten, or stays.
-
-    Exit status: 0 no edit is at risk, 1 an edit is at risk, 2 that could not be determined.
+    Name a template file and its stack, or the folder that `cdk synth` writes. For each finding, it prints the
+    deployed, live and new values, and what the deploy would do to the edit. Accepted and ignored findings are
+    included. It changes nothing in AWS.
     """
     from driftwarden.cli.commands.predeploy import (
         CheckRequest,

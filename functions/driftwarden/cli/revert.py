@@ -45,9 +45,12 @@ def pass_gate(command: Callable[..., int]) -> Callable[..., int]:
 
 @click.group()
 def revert() -> None:
-    """Request, approve and reject reverts of watched stacks.
+    """Revert drift through the approval gate.
 
-    PLAN_ID is the id of a plan, or at least its first 12 digits.
+    One person requests a revert, and a second person approves its plan. The deployment then makes the writes.
+    It must allow reverts. To revert with your own credentials instead, use `drift --revert`.
+
+    PLAN_ID is the id that `revert request` prints. The first 12 characters are enough.
     """
 
 
@@ -59,10 +62,10 @@ def revert() -> None:
 @reason_option
 @pass_gate
 def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, ...], **options: Any) -> int:
-    """Request a revert of findings, or of a whole stack. Nothing changes until it is approved.
+    """Request a revert of findings, or of a whole stack.
 
-    A construct path in place of STACK limits the request to that construct. A write that may reopen access or
-    lose data is left out, unless you name its finding's id.
+    Nothing changes until the plan is approved. The plan leaves out a write that may reopen access or lose
+    data, unless you name its finding's id. A CDK construct path in place of STACK selects that construct.
     """
     from driftwarden.cli.commands.revert_targets import build_selection
     from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH
@@ -73,7 +76,7 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
     if "account" in response:
         lines.append(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
     if outcome == "nothingToRevert":
-        lines.append("Nothing to revert: all recorded values match AWS.")
+        lines.append("Nothing to revert: AWS has the expected values.")
     elif outcome == "alreadyOpen":
         lines.append(f"The same plan is already awaiting approval: {plan_id}")
     else:
@@ -111,7 +114,7 @@ def list_requests(client: ApprovalClient, out: ConsoleOutput, /, **_: Any) -> in
 def approve(
     client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **options: Any
 ) -> int:
-    """Print a plan and approve all of it. In a terminal, ask first."""
+    """Print a plan and approve all of it. In a terminal, it asks first."""
     from driftwarden.remediation.approval.record_text import render_plan_record
 
     record = client.get_plan_record(plan_id)
@@ -132,7 +135,7 @@ def approve(
 @reason_option
 @pass_gate
 def cancel(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **_: Any) -> int:
-    """Cancel a pending revert request."""
+    """Cancel a request that is waiting for approval."""
     response = client.cancel(plan_id, reason)
     return _print_result(out, response, f"Cancelled: plan {plan_id}. Nothing was changed.")
 
@@ -142,7 +145,7 @@ def cancel(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reaso
 @reason_option
 @pass_gate
 def reject(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **_: Any) -> int:
-    """Reject an entire plan."""
+    """Reject a plan, so that none of its writes is made."""
     response = client.decide(plan_id, "reject", reason=reason)
     return _print_result(out, response, f"Rejected: plan {plan_id}. Nothing was changed.")
 

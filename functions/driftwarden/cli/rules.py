@@ -18,10 +18,13 @@ _file_argument = click.argument("file", type=click.Path(dir_okay=False, path_typ
 
 @click.group()
 def rules() -> None:
-    """Show, validate and store the file of ignore rules, excluded stacks and reminder intervals.
+    """Show, validate and store the rule file.
 
-    The file is in the deployment's control bucket. With --source cdkd, it is the one in cdkd's state bucket,
-    which has the ignore rules of cdkd stacks.
+    The rule file has ignore rules, severity overrides, exclusions and reminder intervals. It is stored in the
+    deployment's control bucket. To change it, save the output of `rules show`, edit it, and store it.
+
+    The ignore rules of cdkd stacks are in a second rule file, in cdkd's state bucket. Select it with
+    `--source cdkd`.
     """
 
 
@@ -30,7 +33,10 @@ def rules() -> None:
 @connection_options
 @click.pass_obj
 def show(redactor: Redactor, /, **options: Any) -> int:
-    """Print the stored file. Its last line names the version, which `rules store` needs."""
+    """Print the stored rule file.
+
+    Keep its last line when you edit it. `rules store` uses that line to detect someone else's change.
+    """
     from driftwarden.cli.commands.rules import show_rules
 
     return show_rules(create_session(redactor, options), options)
@@ -42,7 +48,7 @@ def show(redactor: Redactor, /, **options: Any) -> int:
 @connection_options
 @click.pass_obj
 def validate(redactor: Redactor, /, *, file: Path, **options: Any) -> int:
-    """Check a file without a request to AWS. Errors have the line number."""
+    """Check a rule file, without a request to AWS."""
     from driftwarden.cli.commands.rules import validate_rules
 
     return validate_rules(create_session(redactor, options), file, options)
@@ -54,7 +60,10 @@ def validate(redactor: Redactor, /, *, file: Path, **options: Any) -> int:
 @connection_options
 @click.pass_obj
 def store(redactor: Redactor, /, *, file: Path, **options: Any) -> int:
-    """Validate and store a file, unless the stored one has changed since `rules show`."""
+    """Validate a rule file and store it.
+
+    It refuses if someone has changed the stored file since you ran `rules show`.
+    """
     from driftwarden.cli.commands.rules import store_rules
 
     return store_rules(create_session(redactor, options), file, options)
@@ -62,19 +71,20 @@ def store(redactor: Redactor, /, *, file: Path, **options: Any) -> int:
 
 @click.command()
 @click.argument("finding_id", metavar="ID")
-@click.option("--reason", default="", help="Why the change is expected. Reports and alerts show it.")
-@click.option("--all-stacks", is_flag=True, help="Ignore the same change in every stack.")
-@click.option("--withdraw", is_flag=True, help="Remove the rules that hide the finding.")
+@click.option("--reason", default="", help="Why the edit is expected. Required, except with --withdraw.")
+@click.option("--all-stacks", is_flag=True, help="Ignore the same edit in every stack.")
+@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the finding.")
 @click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
 @deployment_option
 @reports_option
 @connection_options
 @click.pass_obj
 def ignore(redactor: Redactor, /, **options: Any) -> int:
-    """Add a rule that ignores a finding, after showing what it would hide.
+    """Add an ignore rule that hides a finding, now and later.
 
-    The rule matches this resource, value and severity. With --all-stacks, it matches every resource of the
-    type. For a tag below high severity, it then matches any resource and value.
+    It shows what the rule would hide, and asks first. The rule matches this resource, value and severity.
+    With --all-stacks, it matches every resource of the type. If the finding is a tag below high severity,
+    --all-stacks matches that tag on any resource, with any value.
     """
     from driftwarden.cli.commands.ignore import run_ignore
 

@@ -54,31 +54,32 @@ def _parse_time(context: click.Context, parameter: click.Parameter, value: str) 
     help="Only this severity and higher.",
 )
 @click.option("--owner", default="*", metavar="PATTERN", help="Only the stacks of this owner.")
-@click.option("--all", "show_suppressed", is_flag=True, help="Also list accepted and ignored findings.")
+@click.option(
+    "--all", "show_suppressed", is_flag=True, help="Also list suppressed findings, such as accepted ones."
+)
 @click.option(
     "--format",
     "output_format",
     type=click.Choice(["text", "json", "csv", "html"]),
-    help="Default: text. --json is --format json.",
+    help="Default: text.",
 )
 @json_option
 @click.option(
     "-o",
     "--output",
     type=click.Path(writable=True),
-    help="Write to a file. With --format html, FOLDER/ also gets each stack's latest report.",
+    help="Write to a file. For html, name a FOLDER/ to also get each stack's page.",
 )
 @reports_option
 @deployment_option
 @connection_options
 @click.pass_obj
 def status(redactor: Redactor, /, *, as_json: bool, output_format: str | None, **options: Any) -> int:
-    """List what is drifted now in all accounts and regions, from the deployment's last scans.
+    """List the open findings of all watched stacks.
 
-    Name stacks, patterns, construct paths, finding ids or account ids to narrow the list. --verbose adds
-    what was not compared, and the clean and the unwatched stacks.
-
-    Exit status: 0 even if there is drift, 1 an error or no deployment.
+    It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
+    construct paths, finding ids or account ids. --verbose adds the gaps, the stacks without drift, and the
+    stacks that are not watched.
     """
     from driftwarden.cli.commands.status import print_status
 
@@ -104,10 +105,10 @@ def status(redactor: Redactor, /, *, as_json: bool, output_format: str | None, *
 @connection_options
 @click.pass_obj
 def history(redactor: Redactor, /, *, since: str, until: str, as_json: bool, **options: Any) -> int:
-    """Print the log of what happened to findings: opened, changed, accepted, reverted, ended and more.
+    """Print the event log: when findings opened, changed and ended.
 
-    Name stacks (also deleted ones), patterns, construct paths, finding ids or account ids. Without a name or
-    a time, it prints the last 30 days of all stacks.
+    Name stacks (also deleted ones), patterns, CDK construct paths, finding ids or account ids. Without a name
+    or a time, it prints the last 30 days of all stacks.
     """
     from driftwarden.cli.commands import scanner_data
     from driftwarden.cli.commands.history import print_history

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import click
 import pytest
 
-from driftwarden.cli.examples import EXAMPLES
+from driftwarden.cli.examples import EXAMPLES, format_examples
 from driftwarden.cli.main import program
 
 
@@ -32,7 +32,8 @@ def test_help_fits_80_columns_and_has_examples(command_path: str) -> None:
     )
     lines = COMMANDS[command_path].get_help(context).splitlines()
     assert [line for line in lines if len(line) > 80] == []
-    assert lines[-len(EXAMPLES[command_path]) :] == [f"    {example}" for example in EXAMPLES[command_path]]
+    examples = [f"    {line}" for line in format_examples(command_path)]
+    assert lines[-len(examples) :] == examples
 
 
 @pytest.mark.parametrize("command_path", ["", "revert"])
@@ -54,7 +55,7 @@ def test_examples_match_commands() -> None:
 def test_example_parses(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
     invoked = []
     monkeypatch.setattr(click.Command, "invoke", lambda self, context: invoked.append(self.name))
-    argv = shlex.split(re.split(r" (?:<|>>?) ", example)[0])[1:]
+    argv = shlex.split(re.split(r" (?:<|>>?) ", example)[0])
     program(argv, standalone_mode=False)
     assert invoked[-1] in argv
 
