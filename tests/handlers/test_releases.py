@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import UTC, datetime
 from typing import Any
 
@@ -13,12 +14,18 @@ from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport
 from driftwarden.notifications.account_access import AccountAccessTracker, _AlertMarker
+from driftwarden.notifications.bursts import BurstRecord
 from driftwarden.remediation.approval.documents import DOCUMENT_MODELS
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.event import FindingEvent
 from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.history.rules import RuleRecord
+from driftwarden.reports.storage.keys import ORGANIZATION_KEY
+from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import _StoredLease
 from driftwarden.scan.change_events.resource_index import ResourceIndex
@@ -38,25 +45,38 @@ from tests.handlers.stored_objects import (
     record_objects,
 )
 from tests.handlers.test_coordinate_fleet import ACCOUNTS, FleetHarness, build_role_arn, fleet
+from tests.handlers.test_organization import FIRST, SECOND, Organization, organization
+from tests.unit.test_architecture import SOURCES
 
-__all__ = ["fleet"]
+__all__ = ["fleet", "organization"]
 
 INVENTORY, FLEET_REPORT = "fleets/shops/inventory.json", "fleets/shops/latest.json"
+ALERT_STATE = "fleets/shops/alerts.json"
 MODELS: dict[str, type[VersionedModel]] = {
     **{f"{name}s/": model for name, model in DOCUMENT_MODELS.items()},
     **dict.fromkeys(("acceptances/", "cdkd/_driftwarden/acceptances/"), AcceptanceDocument),
     **dict.fromkeys(("latest/", "reports/"), ScanReport),
     "accounts/": _AlertMarker,
+    "events/": FindingEvent,
     "findings/": FindingHistory,
+    "fleets/all/bursts.json": BurstRecord,
     "names/": ResourceIndex,
     "ownership/": _Header,
+    "rules/": RuleRecord,
     "running/": _StoredLease,
     "snapshots/": StackSnapshot,
     "unconfirmed/": UnconfirmedDocument,
     INVENTORY: StackInventory,
     FLEET_REPORT: FleetReport,
+    ALERT_STATE: AlertState,
+    ORGANIZATION_KEY: OrganizationAccounts,
 }
 """By key prefix."""
+
+
+def test_every_stored_object_is_listed() -> None:
+    declared = re.findall(r"^class (\w+)\(VersionedModel\)", "\n".join(SOURCES.values()), re.MULTILINE)
+    assert set(declared) - {base.__name__ for model in MODELS.values() for base in model.__mro__} == set()
 
 
 @pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])
@@ -90,6 +110,13 @@ def test_fleet_run_of_any_release_can_be_redriven(fleet: FleetHarness, release: 
     (events,) = load_objects(release, "run").values()
     fleet.harness.invoke(json.loads(events))
     assert fleet.run_step("summarize")["totals"]["byLevel"]["good"] == 1
+
+
+def test_fleet_stores_the_accounts_of_its_organization(organization: Organization) -> None:
+    organization.discover()
+    body = organization.fleet.harness.body(ORGANIZATION_KEY).encode()
+    record_objects("organization", {ORGANIZATION_KEY: body})
+    assert OrganizationAccounts.parse(body).accounts == [FIRST, SECOND]
 
 
 def test_account_marker_keeps_unknown_fields(harness: Any) -> None:
@@ -136,7 +163,7 @@ def test_object_is_read_unless_its_version_is_newer(release: str, prefix: str) -
         for key, body in load_objects(release, scenario.name).items()
         if key.startswith(prefix)
     ]
-    assert bodies or release != __version__, "record this release's objects, as CONTRIBUTING.md describes"
+    assert bodies or release != __version__, "record this release's objects, as releasing.md describes"
     for content in map(json.loads, bodies):
         extended = MODELS[prefix].parse(json.dumps(content | {UNKNOWN_FIELD: 1}).encode())
         assert json.loads(extended.to_json_bytes())[UNKNOWN_FIELD] == 1

@@ -108,9 +108,10 @@ def _count_alert(
         old = counters.get(key, empty)
         alerts = old.alerts | {_get_name(update): update.variant}
         accounts = sorted({*old.accounts, *update.other_accounts})
-        counters[key] = _Counter(last_seen=now, alerts=alerts, accounts=accounts)
+        counters[key] = old.model_copy(update={"last_seen": now, "alerts": alerts, "accounts": accounts})
     if admitted and has_room:
-        counters[history.account] = _Counter(last_seen=now, alerts=account | {stack: ""})
+        old = counters.get(history.account, empty)
+        counters[history.account] = old.model_copy(update={"last_seen": now, "alerts": account | {stack: ""}})
     return bool(admitted), counters
 
 

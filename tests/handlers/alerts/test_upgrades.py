@@ -7,12 +7,15 @@ from typing import Any
 import pytest
 
 from driftwarden.core.versioned import VersionedModel
+from driftwarden.notifications.bursts import BurstRecord
 from driftwarden.reports.history.model import FindingHistory
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
+from tests.handlers.alerts.test_fleet_alerts import STACKS, Shops, fleet, new_fleet
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
+    IGNORE_GROUP,
     INDEX,
     LATEST,
     LEASE,
@@ -28,6 +31,8 @@ from tests.handlers.stored_objects import (
     record_objects,
 )
 from tests.support.cli import invoke_cli_without_capsys
+
+__all__ = ["fleet", "new_fleet"]
 
 SOURCES = [WatchedStack, WatchedCloudFormationStack]
 EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
@@ -144,7 +149,11 @@ def test_newer_object_blocks_removals(
     assert "newer version" not in invoke_cli_without_capsys(*command).output
     update(stack, next(key for key in sorted(stack.objects) if part in key), schemaVersion=99)
     result = invoke_cli_without_capsys(*command)
-    assert re.search(r"could not revert .*(could not be loaded|newer version).*\n.*tcp:22", result.output)
+    if create is WatchedCloudFormationStack and part == "acceptances/":
+        # Without the control bucket's acceptances, the whole revert is refused.
+        assert (result.status, result.out, "Nothing was reverted" in result.err) == (1, "", True)
+    else:
+        assert re.search(r"could not revert .*(could not be loaded|newer version).*\n.*tcp:22", result.output)
     assert "was written by a newer version" in result.output
 
 
@@ -177,6 +186,35 @@ def test_upgrade_keeps_findings_their_ages_and_acceptances(
     assert [f["suppression"]["reason"] for f in findings if "suppression" in f] == ["incident 42"] * len(
         ACCEPTED
     )
+
+
+def test_scan_after_ignoring_is_quiet(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    assert stack.scan()
+    record_objects("rule", stack.objects)
+    assert stack.scan() == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStack, release: str) -> None:
+    stack.live["Ssh"] = 1
+    stack.objects = load_objects(release, "rule")
+    assert stack.scan() == []
+    (finding,) = json.loads(stack.objects[LATEST])["findings"]
+    assert finding["suppression"]["reason"] == "being migrated"
+
+
+def test_burst_record_keeps_unknown_fields(fleet: Shops) -> None:
+    key, objects = "fleets/all/bursts.json", fleet.account.objects
+    fleet.subscribe(*STACKS)
+    fleet.send_event("Shop0", "Logs")
+    record_objects("burst", {key: objects[key]})
+    before = objects[key] = add_unknown_fields(BurstRecord.parse(objects[key])).to_json_bytes()
+    fleet.send_event("Shop1", "Logs")
+    assert b"Shop1" in objects[key]
+    assert objects[key].decode().count(UNKNOWN_FIELD) == before.decode().count(UNKNOWN_FIELD)
 
 
 @pytest.mark.parametrize("kind", ["coverageLost", "eventMissed"])
