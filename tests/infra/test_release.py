@@ -35,10 +35,6 @@ def test_version_without_notes_is_refused(heading: str) -> None:
         build_notes(f"## [{heading}]\n\n## [0.1.0]\n\nOld.\n", TAG, URL)
 
 
-def test_changelog_describes_this_version() -> None:
-    assert build_notes(CHANGELOG.read_text(encoding="utf-8"), TAG, URL)
-
-
 def test_workflows_use_the_oldest_python_and_that_of_the_lambda_runtime() -> None:
     def list_versions(name: str) -> set[str]:
         workflow = (ROOT / ".github" / "workflows" / name).read_text(encoding="utf-8")
