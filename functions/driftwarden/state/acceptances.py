@@ -221,6 +221,8 @@ def remove_acceptances(record: ResourceState, ended: Sequence[Acceptance]) -> Re
 
 def is_in_state(record: ResourceState, acceptance: Acceptance) -> bool:
     """Return whether `--accept` wrote the value to cdkd's state, and no deploy has replaced it."""
+    if record.source_id:  # Otherwise a forged `previous` would replace a CloudFormation template's value.
+        return False
     path = acceptance.path
     has_parent = path[1:] and get_value(record.observed, path[:-1]) is not ABSENT
     stored = get_element(record.resource_type, record.baseline, path)
