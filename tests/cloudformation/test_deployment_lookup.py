@@ -199,6 +199,16 @@ def test_revert_refuses_if_the_known_deployment_is_unreadable(
     assert "VisibilityTimeout" in installed.run(*SHOP).out
 
 
+def test_revert_refuses_if_a_region_throttles_the_search(installed: Account, requests: Requests) -> None:
+    throttled = ClientError({"Error": {"Code": "Throttling", "Message": "Rate exceeded"}}, "DescribeStacks")
+    requests.fail = lambda _, region, params: (
+        (region, params.get("StackName")) == (REGION, "Driftwarden") and throttled
+    )
+    assert (installed.run(*SHOP, "--revert", "--yes").status, installed.get_timeout()) == (1, 120)
+    requests.fail = lambda *_: None
+    assert "Using the deployment" in installed.run(*SHOP).err
+
+
 @pytest.mark.parametrize("denied", ["", "PutObject", "GetObject"])
 def test_accept_fails_before_it_asks(
     account: Account, requests: Requests, monkeypatch: pytest.MonkeyPatch, denied: str

@@ -7,6 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
+from botocore.exceptions import ClientError
+
 from driftwarden.aws.clients import MAX_CONNECTIONS, Clients
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, format_aws_error, get_error_code
 from driftwarden.aws.regions import list_enabled_regions
@@ -79,7 +81,7 @@ class RegionSearch:
         is_absent = trusts_absence and cached == NO_REGION and not self._stacks
         if not is_absent and cached not in self._list_complete():
             self._search(set(list_enabled_regions(clients, fails_fast=True)) - first, clients.probe_client)
-            if not self._stacks and clients.region not in self._errors:
+            if not (self._stacks or self._find_unsearched()):
                 self._cache.store(NO_REGION)
         # A failed creation in one region must not hide the deployment in another.
         regions = self._list_complete() or sorted(self._stacks)
@@ -111,12 +113,23 @@ class RegionSearch:
         with ThreadPoolExecutor(MAX_CONNECTIONS) as pool:
             list(pool.map(describe, regions))
 
+    def _find_unsearched(self) -> str:
+        """Return a region whose error leaves open whether there is a deployment, or "".
+
+        That is the caller's own, or one that is accessible but throttled the request or failed.
+        """
+        if self._clients.region in self._errors:
+            return self._clients.region
+        answered = {r: get_error_code(e) for r, e in self._errors.items() if isinstance(e, ClientError)}
+        return min((r for r, code in answered.items() if code not in NO_REGION_ACCESS_CODES), default="")
+
     def _build_not_found_error(self) -> ConfigurationError:
-        region, errors = self._clients.region, self._errors
-        if region in errors:
+        errors = self._errors
+        if region := self._find_unsearched():
             return ConfigurationError(
                 f"Could not describe the stack {self._name} in {region} "
-                f"({format_aws_error(errors[region])}). Allow the caller cloudformation:DescribeStacks."
+                f"({format_aws_error(errors[region])}). "
+                "Try again, or allow the caller cloudformation:DescribeStacks."
             )
         failed = sorted(r for r in errors if get_error_code(errors[r]) not in NO_REGION_ACCESS_CODES)
         return DeploymentNotFound(
