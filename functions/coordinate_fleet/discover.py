@@ -13,7 +13,7 @@ from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import collect_listings, load_inventory, resolve_sources
 from coordinate_fleet.notification import build_inventory_notification
 from coordinate_fleet.precedence import Precedence
-from coordinate_fleet.rule_file import load_run_settings
+from coordinate_fleet.rule_file import record_rule_file
 from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.exclusions import Exclusion, find_exclusion
@@ -45,7 +45,8 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     previous, corruption = load_inventory(bucket, name)
     accounts, listings, marks = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, accounts)
-    exclusions, reminder_seconds = load_run_settings(event, environment, previous)
+    rules = record_rule_file(event, environment)
+    exclusions = (rules or previous).exclusions
     # A stack that another scanner took over has not been removed, and neither has an excluded one.
     known = (*previous.members, *previous.excluded)
     is_excluded = group_by(
@@ -61,7 +62,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     update = {
         "marks": marks,
         "exclusions": exclusions,
-        "reminder_seconds": reminder_seconds,
+        "reminder_seconds": (rules or previous).reminder_seconds,
         "excluded": is_excluded.get(True, []),
         "local_settings": local,
         "listed_at": format_timestamp(parse_timestamp(event.started)),
@@ -70,7 +71,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         },
     }
     changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
-    due, inventory = plan_scans(event, bucket, changes)
+    due, inventory = plan_scans(event, bucket, changes, rules)
     groups = group_scans(event, due, len({member.account for member in changes.discovered}))
     regions_key = _write_scan_events(bucket, event, groups)
     with report_missing_subscriber(environment.deployment):

@@ -16,22 +16,19 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
-from driftwarden.fleet.inventory import StackInventory
 from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
 from driftwarden.reports.display import format_levels
+from driftwarden.reports.history.rules import RuleRecord
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.state.control import open_control_store
 from runtime.function import logger, redactor, report_missing_subscriber
 
 
-def load_run_settings(
-    event: FleetEvent, environment: FleetEnvironment, previous: StackInventory
-) -> tuple[list[Exclusion], dict[SeverityLevel, int]]:
-    """Return the redacted exclusions and the reminder seconds. After an error, the previous ones stay."""
+def record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRecord | None:
+    """Announce the file's changes and return its record, or None if it could not be read or recorded."""
     if not environment.control_bucket:
-        return [], {}
-    clients, bucket = get_default_clients(), environment.open_bucket()
-    settings = previous.exclusions, previous.reminder_seconds
+        return None
+    clients, bucket, record = get_default_clients(), environment.open_bucket(), None
     announcer = RuleChangeAnnouncer(
         clients=clients,
         bucket=bucket,
@@ -45,13 +42,12 @@ def load_run_settings(
     )
     try:
         record, notices = announcer.claim(announcer.control.load_rule_file())
-        settings = record.exclusions, record.reminder_seconds
         if notices:
             with report_missing_subscriber(environment.deployment):
                 announcer.send(notices)
     except DriftwardenError as error:
         logger.error("The next run checks the exclusions again: %s", error)
-    return settings
+    return record
 
 
 def _rate_exclusion(

@@ -15,10 +15,12 @@ from coordinate_fleet.event import FleetEvent
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import get_installation, join_advice
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.inventory import FleetMember, InventoryChanges, StackInventory, interleave
 from driftwarden.fleet.marks import RegionMarks, list_marked_services
 from driftwarden.fleet.report import StackRow, mark_not_scanned
+from driftwarden.reports.history.model import FindingHistory
+from driftwarden.reports.history.rules import RuleRecord
 from driftwarden.reports.history.schedule import is_scan_due
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
@@ -46,7 +48,7 @@ class DueScan:
 
 
 def plan_scans(
-    event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges
+    event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
     now, deadline = datetime.now(UTC), time.monotonic() + _MAX_LOAD_SECONDS
@@ -69,7 +71,7 @@ def plan_scans(
                 regions[member.account].add(get_source_region(source, member.region))
             since = since if since > history.updated_at else ""
             is_due = is_destroyed or is_scan_due(history, member.revision, format_timestamp(now))
-            if can_skip and not is_due:
+            if can_skip and not (is_due or _used_removed_rule(history, rules)):
                 services = list_marked_services(history.services or {}, member.region, marks[member.account])
         if services == []:
             return None
@@ -86,6 +88,13 @@ def plan_scans(
         "global_regions": {account: sorted(found) for account, found in regions.items() if found},
     }
     return scans, inventory.model_copy(update=update)
+
+
+def _used_removed_rule(history: FindingHistory, rules: RuleRecord | None) -> bool:
+    """Return whether a rule that has left the control bucket's file may still hide a finding of the stack."""
+    if rules is None or history.source is SourceKind.CDKD:
+        return False
+    return history.scanned_at <= rules.changed_at and not rules.rules.keys() >= {*history.used_rules}
 
 
 def group_scans(event: FleetEvent, scans: Sequence[DueScan], accounts: int) -> list[list[DueScan]]:

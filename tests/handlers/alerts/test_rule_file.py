@@ -149,6 +149,14 @@ class TestExclusions:
         assert alerts and secret not in repr((alerts, fleet.account.objects))
 
 
+def test_removed_rule_reopens_its_findings_in_the_next_run(fleet: Shops) -> None:
+    fleet.account.objects[FILE] = RULE
+    fleet.subscribe("Shop0", "Shop1")
+    fleet.run()
+    fleet.account.replace_object(FILE, None)
+    assert summarize(fleet.run(0.01, is_scheduled=True)) == [("notice", "low", 1), ("drift", "critical", 2)]
+
+
 class TestInvalidFile:
     @pytest.mark.parametrize("has_versions", [True, False])
     def test_one_alert_and_nothing_reopens(self, fleet: Shops, has_versions: bool) -> None:
