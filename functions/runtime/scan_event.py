@@ -35,11 +35,11 @@ class ScanEvent(ScannerSettings):
 
     Attributes:
         account: Together with `source`, it identifies a stack of a fleet. Empty for the function's own.
-        fleet: The stack's fleet, whose run sends the alerts and reminders. Only an event scan alerts at once.
+        fleet: The stack's fleet, whose run sends the alerts and reminders. An event scan alerts at once.
         allow_destroyed: If the state is gone, close the findings instead of failing. Set by `parse_event`.
         scheduled_time: Set by EventBridge Scheduler, and absent if a person starts the scan.
         services: Scan only the resources of these `eventSource` values, which a fleet's run found writes to.
-        deadline: Skip the scan after this time. The fleet's next run requests it again.
+        deadline: Set by a fleet's run. Skip the scan after this time; the next run requests it again.
         touched: Writes that triggered a partial scan. Only these resources are scanned.
         postponed: Number of times this request has been postponed.
         quota_share: The scan's part of the requests that its account's concurrent partial scans may send.

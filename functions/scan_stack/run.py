@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import SeverityLevel, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
 from driftwarden.reports.builder import build_failure_report, build_scan_report
@@ -131,7 +131,9 @@ class ScanRunner:
             role_denied = (
                 event.role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
             )
-            mute: MuteMode = "account" if role_denied else self._mute
+            # No run follows a scan that a person requested, and the edit could be undone before the next one.
+            is_urgent = document.level is SeverityLevel.CRITICAL and not event.deadline
+            mute: MuteMode = "account" if role_denied else "" if is_urgent else self._mute
             document = document.add_notices(self._index_notices)
             self._publisher.nested = [ref.name for ref in self.nested] if self._tracks_nested else []
             delivery = self._publisher.publish(

@@ -106,6 +106,18 @@ class TestScan:
             assert "No new alert" in invoke("scan", "Shop1").out
             assert shops.run() == []
 
+    def test_critical_finding_alerts_before_it_can_be_undone(self, shops: Shops) -> None:
+        shops.edit("Shop1", Policy=PUBLIC)
+        assert "An alert was sent" in invoke("scan", "Shop1").out
+        del shops.account.get("Shop1", "Queue")["Policy"]
+        assert [alert["kind"] for alert in shops.run()] == ["drift", "resolved"]
+
+    def test_critical_finding_in_many_stacks_is_a_burst(self, shops: Shops) -> None:
+        shops.subscribe(*STACKS)
+        for stack in STACKS:
+            invoke("scan", stack)
+        assert [alert.get("stackCount", 1) for alert in shops.run()] == [1, 1, 1, 3]
+
     def test_pattern_scans_each_match(self, shops: Shops) -> None:
         assert shops
         results = json.loads(invoke("scan", "Shop[12]", "Shop1", "--json").out)
@@ -153,9 +165,10 @@ class TestScan:
 class TestFleetStack:
     def test_finding_waits_and_is_alerted_and_ends(self, shops: Shops) -> None:
         assert "Nothing was found" in explain("Shop1")
-        shops.edit("Shop1", Policy=PUBLIC)
+        shops.edit("Shop1", VisibilityTimeout=5)
         invoke("scan", "Shop1")
         assert "The alert waits for the next run of fleet all." in explain("Shop1")
+        shops.edit("Shop1", VisibilityTimeout=30, Policy=PUBLIC)
         shops.run()
         text = explain("Shop1")
         assert all(
