@@ -94,7 +94,7 @@ class DriftScanner(Construct):
 
 
 class ApprovalGate(Construct):
-    """Approval workflow for reverting the stacks and fleets that have `revert=True`.
+    """Approval gate for reverting the stacks and fleets that have `revert=True`.
 
     Args:
         scanner: Provides the listed stacks and the shared resources.
@@ -118,7 +118,7 @@ class ApprovalGate(Construct):
         if not config.allows_reverts:
             raise ConfigurationError(
                 f"No stack of {scanner.node.path} allows reverts: set revert=True for a stack or a fleet, or "
-                "remove the gate."
+                "remove the approval gate."
             )
         apply_tags_and_boundary(self, defaults)
         gate = ApprovalWorkflow(self, "Gate", config=config, shared=scanner.shared)

@@ -147,9 +147,9 @@ def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool)
     """
     path.write_text(changes, encoding="utf-8")
     if _NO_DIFFERENCES.search(changes):
-        click.echo("This deployment adds no permissions.")
+        click.echo("This deploy adds no permissions.")
         return
-    click.echo(f"This deployment adds permissions in {clients.region} of account {clients.account_id}:")
+    click.echo(f"This deploy adds permissions in {clients.region} of account {clients.account_id}:")
     for section in changes.split("\nStack ")[1:]:
         added, removed = (section.count(f"\n│ {sign} │") for sign in "+-")
         click.echo(f"  {section.split()[0]}: {added} IAM statements added, {removed} removed")

@@ -166,7 +166,7 @@ class Walkthrough:
 
     def approve(self, plan_id: str) -> None:
         """Approve a plan and wait for its outcome."""
-        self.progress.print_step("Approve. The gate reverts what was approved and reads it again")
+        self.progress.print_step("Approve. The approval gate reverts what was approved and reads it again")
         self.run_cli("revert", "approve", plan_id[:12], "--reason", "reviewed")
         outcome = self._wait_for_notification(plan_id, set(RunStatus))
         self.progress.print_detail(format_message(outcome))

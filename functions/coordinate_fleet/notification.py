@@ -1,4 +1,4 @@
-"""Notification of removed stacks and unreadable state sources."""
+"""Notification of removed stacks and unreadable locations."""
 
 from __future__ import annotations
 
@@ -59,8 +59,8 @@ def _build_with_limit(
 
 def _format_subject(fleet: str, removed: int, unread: int) -> str:
     parts = [f"{removed:,} stacks no longer watched"] if removed else []
-    parts += [f"{unread:,} state sources cannot be read"] if unread else []
-    summary = ", ".join(parts) or "the inventory was corrupt"
+    parts += [f"{unread:,} locations cannot be read"] if unread else []
+    summary = ", ".join(parts) or "its list of stacks was corrupt"
     return f"{'ERROR' if unread else 'WARNING'} [fleet] {fleet}: {summary}"[:MAX_SUBJECT_LENGTH]
 
 
@@ -71,9 +71,9 @@ def _render_text(
         yield "No longer watched, because they were deleted, or the fleet no longer covers them:"
         yield from _render_list(removed, removed_count)
     if unread:
-        yield "Stacks in these sources are not scanned until the error is fixed:"
+        yield "Stacks in these locations are not scanned until the error is fixed:"
         yield from _render_list(unread, unread_count)
-    yield "This notification is sent only once."
+    yield "This alert is sent only once."
 
 
 def _render_list(shown: Sequence[str], number: int) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Stops the executor between batches if the run was stopped or Lambda is near its timeout."""
+"""Stops the executor between batches if the execution was stopped or Lambda is near its timeout."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class BatchGuard:
     batches_started: int = field(default=0)
 
     def __call__(self) -> None:
-        """Raise DeadlineExceededError if too little time is left, or GateError if the run was stopped."""
+        """Raise DeadlineExceededError if time is short, or GateError if the execution was stopped."""
         # Always start the first batch, so that a plan that is slow to validate still makes progress.
         if self.batches_started and self.milliseconds_left() < MAX_BATCH_MILLISECONDS:
             raise DeadlineExceededError(

@@ -150,7 +150,7 @@ def _explain_empty_plan(
         return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
     if stack.is_empty():
         explanation = (
-            f"Stack {content.stack_id.description} records no resource, so nothing was compared. "
+            f"Stack {content.stack_id.description} has no resource, so nothing was compared. "
             "Check the stack's name and region; deploy the stack if it is new."
         )
         return {"outcome": "nothingRecorded", "why": explanation}

@@ -141,8 +141,8 @@ def _build_new_decision(
     decision = build_decision(approval, plan, request, now=get_current_time())
     if run.status != RUNNING:
         raise ApprovalExpired(
-            f"The run of plan {approval.plan_id} has ended ({run.status}); nothing was changed, and nothing "
-            "can be decided any more. Request the revert again."
+            f"The execution of plan {approval.plan_id} has ended ({run.status}); nothing was changed, and "
+            "nothing can be decided any more. Request the revert again."
         )
     return decision
 

@@ -281,7 +281,7 @@ def dispatch_step(event: Any, steps: Mapping[str, StepHandler]) -> dict[str, Any
 
     def work() -> dict[str, Any]:
         environment = GateEnvironment.load()
-        call = parse_input(StepInvocation, event, "an invocation by the gate's state machines")
+        call = parse_input(StepInvocation, event, "an invocation by the approval gate")
         if call.step not in steps:
             raise UsageError(f"Unknown step. This function supports: {', '.join(sorted(steps))}.")
         try:

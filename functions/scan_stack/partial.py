@@ -101,7 +101,7 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector | 
     return (
         ResourceSelector(paths=paths)
         if paths
-        else SkippedScan(reason="these changes were made by the last deployment")
+        else SkippedScan(reason="these changes were made by the last deploy")
     )
 
 

@@ -43,7 +43,7 @@ class CompletedScan:
     """The results of a scan, and an attributor that uses the same state and credentials.
 
     Attributes:
-        rule_file: The ignore file in `control`; None if its rules could not be recorded.
+        rule_file: The rule file in `control`; None if its rules could not be recorded.
         used_rules: The rules that matched.
         has_unsent_rules: A change of the file is not announced yet, so a fleet's next run scans the stack.
         ends: How findings of the history ended, by key.

@@ -266,7 +266,7 @@ class ApprovalWorkflow(Construct):
         policy.add_statements(*statements, *approval_iam.build_user_statements(self._arns))
         suppress_wildcard_arns(
             policy,
-            "Documents and executions are named after plans; the patterns cover only this gate.",
+            "Documents and executions are named after plans; the patterns cover only this approval gate.",
             *self._arns.get_document_arns(
                 "plans", "decisions", "results", "verifications", "outcomes", "findings"
             ),

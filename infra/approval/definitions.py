@@ -378,8 +378,8 @@ def _build_failure_states() -> dict[str, State]:
         "NotificationFailed": {
             "Type": "Fail",
             "Error": "NotificationFailed",
-            "Cause": "The run finished, but the outcome notification could not be sent. Read the outcome "
-            "document or the steps of this execution.",
+            "Cause": "The execution finished, but the outcome notification could not be sent. Read the "
+            "outcome document or the steps of this execution.",
         },
     }
 

@@ -39,7 +39,7 @@ def add_settings(function: lambda_.Function, variable: str, document: object) ->
     if cdk.Token.is_unresolved(text):
         raise ConfigurationError(
             f"The settings of {function.node.path} are too large for its environment, so they cannot "
-            "contain values that are known only at deployment. Use literal values, or fewer tables."
+            "contain values that are known only at deploy time. Use literal values, or fewer tables."
         )
     folder = Path(tempfile.mkdtemp(prefix="driftwarden-"))
     package = folder / "python" / PACKAGE

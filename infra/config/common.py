@@ -22,13 +22,13 @@ class CommonSettings(ReadGrants, SourceSettings):
     """Settings of `[[stacks]]` and `[[fleets]]`. A value in `[defaults]` applies to tables without one."""
 
     state_kms_key_arn: KeyArn | None = None
-    """Customer managed KMS key of the state bucket, if any. Not for tables with a role."""
+    """Customer managed KMS key of cdkd's state bucket, if any. Omit it for stacks in other accounts."""
     schedule: ScheduleExpression = "rate(1 hour)"
     """EventBridge Scheduler expression for scans."""
     timezone: TimeZone = "UTC"
     """Time zone of `cron(...)` schedules."""
     undeclared: Literal["report", "drift", "ignore"] = "drift"
-    """How to treat values that were added outside the template."""
+    """Whether undeclared values and additions count as drift, are only reported, or are left out."""
     attribution: bool = True
     """Look up who made each change in CloudTrail event history."""
     watch_events: bool = False

@@ -37,7 +37,7 @@ class DeploymentDefaults(CommonSettings):
     alarm_subscriptions: list[Subscriber] = []
     """Subscribers to the alarms about Driftwarden itself. Defaults to `alert_subscriptions`."""
     heartbeat_url: HttpsUrl | None = None
-    """URL of a dead man's switch. It receives a GET request after each completed scheduled scan."""
+    """URL of a monitor that tells you when scans stop. It is called after each completed scheduled scan."""
     owner_tag: TagKey | None = None
     """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
     report_retention_days: int = Field(default=400, ge=1, le=3650)
@@ -51,7 +51,7 @@ class DeploymentDefaults(CommonSettings):
     alarms: Literal["stack", "deployment"] = "stack"
     """Create two alarms per stack, or one set for the deployment."""
     deployers: list[CallerPattern] = []
-    """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
+    """ARN patterns of the sessions that deploy your stacks. Their writes during a deploy start no scan."""
     tags: dict[TagKey, TagValue] = {}
     """Tags for all resources, in addition to `application = driftwarden`."""
     external_id: ExternalId = "driftwarden"

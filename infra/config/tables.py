@@ -104,7 +104,7 @@ class WatchedStack(StackTable):
     revert_role_arn: RoleArn | None = None
     """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
     state_file: str | None = None
-    """A copy of the stack's state record, relative to the configuration file, to derive the types from."""
+    """For cdkd: a copy of the state, relative to the configuration file. It supplies `resource_types`."""
 
     @field_validator("state_file")
     @classmethod

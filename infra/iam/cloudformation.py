@@ -73,9 +73,7 @@ def grant_control_writes(role: iam.Role, bucket_arn: str) -> None:
     role.add_to_policy(
         iam.PolicyStatement(sid="RecordControlReverts", actions=["s3:PutObject"], resources=[unconfirmed])
     )
-    suppress_wildcard_arns(
-        role, "These objects affect no deployment and hide no finding.", locks, unconfirmed
-    )
+    suppress_wildcard_arns(role, "These objects affect no deploy and hide no finding.", locks, unconfirmed)
 
 
 def get_control_locks_arn(bucket_arn: str) -> str:

@@ -23,7 +23,7 @@ SECONDS_PER_DAY = 86_400
 DASHBOARD_METRICS = {
     "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
     "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
-    "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
+    "Unscanned stacks and unreadable locations": ("StacksNotScanned", "PlacesNotRead"),
     "Resources compared (%)": ("ComparedPercent",),
     "Age of the oldest finding (hours)": ("OldestFindingHours",),
     "Age of the oldest scan (hours)": ("OldestScanHours",),

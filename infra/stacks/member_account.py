@@ -120,7 +120,7 @@ class MemberStack(RoleTemplate):
             "aws:PrincipalOrgID": self._add_organization_parameter(),
             "sts:ExternalId": self.add_parameter(
                 "ExternalId",
-                "external_id in the deployment's configuration.",
+                "The external_id of the configuration file.",
                 r"^[\w+=,.@:/-]{2,64}$",
                 default=config.defaults.external_id,
             ),

@@ -403,7 +403,7 @@ def test_cdk_app_gets_advice_and_no_override_for_a_list(shop: Shop) -> None:
     trace = {"/Shop/Jobs/Resource": [{"type": "aws:cdk:creationStack", "data": frames}]}
     Path("cdk.out").mkdir()
     Path("cdk.out/Shop.metadata.json").write_text(json.dumps(trace))
-    assert "programs are not edited" in shop.refuse()
+    assert "no template file to change" in shop.refuse()
     output = shop.account.run("keep", "Shop").out
     assert "construct: Shop/Jobs/Resource\n    source: /app/shop.ts:12\n" in output
     assert 'set Tags.team to: "orders"' in output

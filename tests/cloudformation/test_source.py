@@ -58,7 +58,7 @@ def test_sources_have_separate_storage_keys() -> None:
         ("IMPORT_ROLLBACK_COMPLETE", 1, "VisibilityTimeout"),
         ("REVIEW_IN_PROGRESS", 2, "nothing is deployed"),
         ("ROLLBACK_COMPLETE", 2, "nothing is deployed"),
-        ("UPDATE_COMPLETE_CLEANUP_IN_PROGRESS", 1, "may be caused by a deployment"),
+        ("UPDATE_COMPLETE_CLEANUP_IN_PROGRESS", 1, "may be caused by a deploy"),
         ("UPDATE_ROLLBACK_FAILED", 1, "may not match its template"),
         ("DELETE_COMPLETE", 1, "There is no CloudFormation stack Shop"),
     ],

@@ -174,7 +174,7 @@ class TestDeploymentWrites:
         before = datetime.now(UTC) - timedelta(minutes=3)
         shop.edit("Orders")
         response = shop.scan(make_write("Orders", before, deployer=True))
-        assert "made by the last deployment" in response["skipped"]
+        assert "made by the last deploy" in response["skipped"]
         assert shop.list_postponed() == []
 
     def test_deployer_write_after_state_is_scanned(self, shop: PartialScanStack) -> None:

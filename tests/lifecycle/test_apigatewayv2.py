@@ -278,7 +278,7 @@ JWT_ROUTE = {
 def test_missing_authorization_type_never_opens_route(empty: Any) -> None:
     desired = {"AuthorizationType": empty, "AuthorizerId": ""}
     assert (
-        capture_failed_update(ROUTE, {"GetRoute": JWT_ROUTE}, desired, because="has no authorization type")
+        capture_failed_update(ROUTE, {"GetRoute": JWT_ROUTE}, desired, because="have no authorization type")
         == []
     )
 

@@ -69,7 +69,7 @@ def list_unread_properties(spec: ResourceType) -> list[tuple[str, str]]:
     reasons = {
         path: _get_unread_reason(prop) for path, prop in spec.properties.items() if _get_unread_reason(prop)
     }
-    reasons |= dict.fromkeys(spec.deploy_inputs, "only an input to the deployment")
+    reasons |= dict.fromkeys(spec.deploy_inputs, "only an input to the deploy")
     schema = get_schema(spec.name)
     if spec.calls and schema is not None:
         reasons |= {

@@ -81,7 +81,7 @@ def _descend(value: ControlledValue, step: str, expected: Any) -> ControlledValu
 
 
 @trace_rule(
-    "A deployment, schedule, attachment or AWS maintenance feature of the stack sets this value.",
+    "A deploy, schedule, attachment or AWS maintenance feature of the stack sets this value.",
     covers=False,
 )
 def _is_set_by_controller(_: PropertyContext, before: Any, after: Any) -> bool:

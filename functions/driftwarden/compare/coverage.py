@@ -59,7 +59,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
 
 
 def is_editable(resource_type: str, path: Path) -> bool:
-    """Return False for a value that cannot change or is only an input to the deployment: it is no gap."""
+    """Return False for a value that cannot change or is only an input to the deploy: it is no gap."""
     pattern = tuple(WILDCARD if isinstance(step, int) else step for step in path)
     return not is_within(pattern, _list_uneditable(resource_type))
 

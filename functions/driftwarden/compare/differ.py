@@ -316,7 +316,9 @@ class ResourceDiffer:
                     state_value = state.get(prop.get_schema_name(key), ABSENT)
                     yield from self.diff_field(prop.get_child(key), state, state_value, value)
 
-    @trace_rule("The field is newer than the capture, so AWS may have added it.", Verdict.NOT_CHECKED)
+    @trace_rule(
+        "The field is newer than the snapshot or capture, so AWS may have added it.", Verdict.NOT_CHECKED
+    )
     def _is_new_field(self, prop: PropertyContext, parent: PropertyContext) -> bool:
         is_new = is_new_field(parent, str(prop.path[-1]), self.record.schema_date)
         return is_new and self.template.get_value(prop) is ABSENT

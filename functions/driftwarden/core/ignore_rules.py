@@ -15,7 +15,7 @@ from driftwarden.core.value_patterns import iter_matches, matches_value
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileRule:
-    """A rule in the ignore file, which selects findings by stack, resource, path and live value.
+    """A rule in the rule file, which selects findings by stack, resource, path and live value.
 
     Attributes:
         number: 1-based position among the file's rules of the same kind.
@@ -94,7 +94,7 @@ class SeverityRule(FileRule):
     rule: str = ""
 
     def __str__(self) -> str:
-        return f"severity rule {self.number} (line {self.line}: {self.reason})"
+        return f"severity override {self.number} (line {self.line}: {self.reason})"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

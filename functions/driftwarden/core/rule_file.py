@@ -238,7 +238,7 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
     )
 
 
-def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
+def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...]:
     """Return only the rules of a file. See `parse_rule_file`."""
     return parse_rule_file(text.encode(errors="surrogatepass"), source).rules
 

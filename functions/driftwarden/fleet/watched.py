@@ -155,4 +155,4 @@ def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[s
         f"It searches {places} of {len(inventory.listed_accounts):,} account(s)."
     )
     if gaps := [gap for gap in inventory.gaps if query.account in gap.source]:
-        yield f"{len(gaps):,} source(s) could not be read, such as {gaps[0].source}: {gaps[0].reason}"
+        yield f"{len(gaps):,} location(s) could not be read, such as {gaps[0].source}: {gaps[0].reason}"

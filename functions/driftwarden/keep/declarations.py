@@ -21,7 +21,7 @@ from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.parser import Template
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons
 
-NEW_VALUE: Final = format_unknown("set by the deployment")
+NEW_VALUE: Final = format_unknown("set by the deploy")
 """Stands for a value that will change, such as the ARN of a new or replaced resource."""
 
 _NEXT_VALUE: Final = "the next value of "

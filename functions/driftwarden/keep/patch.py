@@ -276,9 +276,11 @@ def _format_paths(paths: Sequence[Path]) -> str:
 
 def _build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
     reason = f"The parameter, mapping entry, anchor or SAM property also supplies {_format_paths(paths)}"
-    return Refusal(reason, "Give this resource a value of its own, or edit the others alike", paths)
+    return Refusal(
+        reason, "Give this resource a value of its own, or make the same edit to the others", paths
+    )
 
 
 def _build_waiting_refusal(other: Candidate) -> Refusal:
     reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
-    return Refusal(reason, "Settle that finding first, or select an independent one with --only")
+    return Refusal(reason, "Keep or revert that finding first, or select an independent one with --only")

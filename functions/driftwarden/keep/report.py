@@ -74,7 +74,12 @@ def advise_program(scan: StackScanDetails, only: ResourceSelector) -> KeepReport
     items = _list_candidates(scan, only)
     refused, results = _check_candidates(scan, items), []
     for item in (item for item in items if item.is_selected):
-        reason = str(refused.get(item, "A program generates the template, and programs are not edited."))
+        reason = str(
+            refused.get(
+                item,
+                "A program such as the CDK generates the template, so there is no template file to change.",
+            )
+        )
         result = _build_result(scan, item, Status.REFUSED, reason)
         if item not in refused:
             advice, value = advise(item.result, item.difference, item.finding, scan.scanner.resolver.redactor)
@@ -182,7 +187,7 @@ def _iter_notes(
         return
     left_out = [item.finding for item in items if statuses.get(item, Status.REFUSED) is Status.REFUSED]
     if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
-        yield f"The deployment may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}."
+        yield f"The deploy may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}."
     has_foreign = len(items) < len(scan.report.findings)
     if not (left_out or has_foreign or any(item.cause or item.reason for item in scan.report.resources)):
         yield (

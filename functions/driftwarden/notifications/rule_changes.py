@@ -1,4 +1,4 @@
-"""Announces a change of an ignore file once, however many stacks use the file.
+"""Announces a change of a rule file once, however many stacks use the file.
 
 The scan or fleet that first sees a change queues it in the file's `RuleRecord` with a conditional write, and
 sends it.
@@ -44,7 +44,7 @@ R = TypeVar("R", RuleRecord, RuleRecord | None)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleChangeAnnouncer:
-    """Sends the changes of the ignore file in `control` to the default topic and to chat.
+    """Sends the changes of the rule file in `control` to the default topic and to chat.
 
     Methods raise `PublishError` if S3 or SNS fails. The next scan of any stack then tries again.
 
@@ -110,7 +110,7 @@ class RuleChangeAnnouncer:
         sent: Sequence[Notice] = ()
 
         def post_to_chat() -> bool:
-            message, topic = build_text_message(alert, "The ignore file has the rest."), self.chat_topic_arn
+            message, topic = build_text_message(alert, "The rule file has the rest."), self.chat_topic_arn
             return bool(topic and publish_to_chat(self.clients, topic, message))
 
         def release(record: RuleRecord | None, _: list[Notice]) -> RuleRecord | None:

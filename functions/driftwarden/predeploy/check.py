@@ -28,7 +28,7 @@ from driftwarden.secrets import LiveResolver, Redactor, register_live_secrets, r
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 
-_UNFINISHED: Final = "A failed operation is unfinished, so a deployment can also update unchanged resources."
+_UNFINISHED: Final = "A failed operation is unfinished, so a deploy can also update unchanged resources."
 
 
 def check_deployment(

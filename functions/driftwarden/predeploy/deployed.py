@@ -130,7 +130,7 @@ class _CloudFormationStack(DeployedStack):
         def check(match: re.Match[str]) -> str:
             if isinstance(self._resolve(match[0], record), ResolvedReference):
                 return match[0]
-            reason = "its parameter is unreadable, or changed after the last deployment"
+            reason = "its parameter is unreadable, or changed after the last deploy"
             return mark_undetermined(self.access.reasons, "an ssm reference", reason)
 
         return _SSM_REFERENCE.sub(check, text)

@@ -93,7 +93,7 @@ class Deployment:
         if (action := self._find_removal(parent)) is None:
             change = self.get_update(parent).get_change(logical_id)
             if reason := change.undetermined.get(()):
-                raise StateUnreadable(f"The deployment may remove the stack: {reason}.")
+                raise StateUnreadable(f"The deploy may remove the stack: {reason}.")
             if change.record is None:
                 return Action.REMOVE if change.action is Action.REMOVE else Action.RETAIN
             return Action.REMOVE if change.action is Action.REPLACE else None

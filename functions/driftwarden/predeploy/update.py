@@ -298,7 +298,7 @@ class StackUpdate:
         if change.record.resource_type == NESTED_STACK_TYPE and name.startswith("Outputs."):
             return self._get_nested_output(logical_id, name.removeprefix("Outputs."))
         if change.may_replace:
-            return mark_undetermined(self._reasons, logical_id, "the deployment may replace that resource")
+            return mark_undetermined(self._reasons, logical_id, "the deploy may replace that resource")
         value = self._predict_attribute(change, change.record, name) if name else ABSENT
         return self.deployed.get_attribute(logical_id, name) if value is ABSENT else value
 
@@ -312,7 +312,7 @@ class StackUpdate:
         if change.paths and name.startswith("Latest"):
             return NEW_VALUE
         subject = f"{record.logical_id}.{name}"
-        return mark_undetermined(self._reasons, subject, "the deployment updates that resource")
+        return mark_undetermined(self._reasons, subject, "the deploy updates that resource")
 
     def _get_nested_output(self, logical_id: str, name: str) -> Any:
         ref = replace(self._state.ref, name=f"{self._state.ref.name}~{logical_id}")

@@ -26,15 +26,15 @@ _MAX_NAMES: Final = 3
 _DELETIONS: Final = {
     Action.REMOVE: (Verdict.ADOPTED, "the new template no longer declares the resource"),
     Action.RETAIN: (Verdict.ADOPTED, "the new template no longer declares the resource"),
-    Action.REPLACE: (Verdict.OVERWRITTEN, "the deployment creates the resource again"),
-    Action.UPDATE: (Verdict.DEPLOY_MAY_FAIL, "the deployment updates a resource that no longer exists"),
+    Action.REPLACE: (Verdict.OVERWRITTEN, "the deploy creates the resource again"),
+    Action.UPDATE: (Verdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"),
 }
 _DECLARED_ELSEWHERE: Final = {
     True: (Verdict.ADOPTED, "another resource of the new template declares it"),
     False: (Verdict.OVERWRITTEN, "another resource of the new template declares it differently"),
 }
 _REMOVALS: Final = {
-    Action.REMOVE: (Verdict.OVERWRITTEN, "the deployment deletes the resource"),
+    Action.REMOVE: (Verdict.OVERWRITTEN, "the deploy deletes the resource"),
     Action.RETAIN: (Verdict.STAYS, "the resource leaves the stack, but is retained"),
 }
 
@@ -59,7 +59,7 @@ class VerdictRules:
         if decided is None and change.undetermined:
             path, reason = next(iter(change.undetermined.items()))
             return Verdict.UNDETERMINED, f"{_format_names([path]) or 'the resource'} may change: {reason}"
-        return decided or (Verdict.STAYS, "the deployment leaves the resource alone")
+        return decided or (Verdict.STAYS, "the deploy leaves the resource alone")
 
     def _decide_edit(
         self, result: ResourceScanResult, difference: Difference, change: ResourceChange, new: ResourceState
@@ -69,7 +69,7 @@ class VerdictRules:
             return Verdict.ADOPTED, "the new template declares the live value"
         if change.action is Action.REPLACE:
             changed = _format_names(change.paths)
-            return Verdict.OVERWRITTEN, "the deployment replaces the resource" + (changed and f" ({changed})")
+            return Verdict.OVERWRITTEN, "the deploy replaces the resource" + (changed and f" ({changed})")
         if (is_same := self.adoption.match_other_declaration(result, difference)) is not None:
             return _DECLARED_ELSEWHERE[is_same]
         if _is_redeclared(old, new, change, difference.path):
@@ -81,9 +81,9 @@ class VerdictRules:
     ) -> tuple[Verdict, str] | None:
         if change.action is Action.UPDATE:
             changed = _format_names(change.paths) or change.cause
-            reason = f"the deployment changes {changed}, and an update can resend the whole resource"
+            reason = f"the deploy changes {changed}, and an update can resend the whole resource"
         elif writer := self._find_other_writer(record, path):
-            reason = f"the deployment changes {writer}, which also writes this property"
+            reason = f"the deploy changes {writer}, which also writes this property"
         else:
             return None
         return Verdict.MAY_BE_OVERWRITTEN, reason

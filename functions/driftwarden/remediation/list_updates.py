@@ -21,7 +21,7 @@ def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop)
     )
     if not write.remove:
         if not to_add:
-            raise UpdateFailed(f"the baseline has no value to restore for the extra {path} entries")
+            raise UpdateFailed(f"there is no expected value to restore for the extra {path} entries")
         to_remove = []
     if write.add == write.remove:
         changes = {

@@ -344,7 +344,7 @@ class _ResourcePlanner:
             return f"ignore rules protect {', '.join(map(format_path, self.result.protected_paths))}"
         if self.desired.left_alone:
             return (
-                "only values that the template does not declare differ, and without an observed baseline "
+                "only values that the template does not declare differ, and without a snapshot or capture "
                 "they cannot be distinguished from AWS defaults; remove them by hand or accept them"
             )
         if self.desired.kept or any(MASK in iter_strings(item.expected) for item in self.differences):

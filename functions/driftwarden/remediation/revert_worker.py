@@ -108,7 +108,7 @@ class RevertWorker:
         try:
             self.check_stack()
         except StateError as error:
-            overlap = f"a deployment may have overlapped this revert, so check the resource. {error}"
+            overlap = f"a deploy may have overlapped this revert, so check the resource. {error}"
             return result.add_note(RevertStatus.FAILED, overlap)
         return result
 
@@ -120,7 +120,7 @@ class RevertWorker:
     def _revert_resource(self, job: RevertJob) -> RevertResult:
         record = self.scanner.state.records.get(job.logical_id)
         if record is None:
-            return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the state")
+            return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the stack")
         scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             status = (
@@ -195,7 +195,7 @@ class RevertWorker:
             return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
         if not (answer := check_reverted(job.items, scanned)).is_yes:
             return job.build_result(RevertStatus.CHANGED, answer.reason)
-        return job.build_result(RevertStatus.REVERTED, "it already matches the state; nothing was sent")
+        return job.build_result(RevertStatus.REVERTED, "it already has the expected values; nothing was sent")
 
     def _remove_children(
         self, scanned: ResourceScanResult, children: list[Addition], result: RevertResult
@@ -378,9 +378,9 @@ _STATUS_BY_REFUSAL: Final = {
 
 
 def _find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[Path, str]:
-    """Return a reason for each selected item that a running deployment may declare."""
+    """Return a reason for each selected item that a running deploy may declare."""
     return {
-        item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deployment may "
+        item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deploy may "
         f"declare it; retry afterwards. {item.is_foreign.reason}"
         for item in scanned.differences
         if item.is_foreign.awaits_deployment and item.printed_path in job.paths

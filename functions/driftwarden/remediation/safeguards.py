@@ -125,7 +125,7 @@ class SafeguardFinder:
             found.append(_GRANT)
         if note := self._custom_resources.describe(self._result.record):
             found.append(
-                Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deployment may be undone")
+                Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deploy may be undone")
             )
         if difference.kind is Kind.UNDECLARED:
             found += (

@@ -288,7 +288,9 @@ def _render_step(
         yield StyledLine(f"      = preserves the tag {_escape(key)}, which an AWS service wrote", "dim")
     yield from _render_left_alone(ref, step.left_alone)
     if step.kept:
-        yield StyledLine(f"      = keeps the live value (baseline unknown): {_format_list(step.kept)}", "dim")
+        yield StyledLine(
+            f"      = keeps the live value (expected value unknown): {_format_list(step.kept)}", "dim"
+        )
 
 
 def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledLine]:

@@ -103,7 +103,7 @@ class StackCommands:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
                 name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
-                yield NextStep(f"To keep {name}", self._format_keep("accept", finding))
+                yield NextStep(f"To accept {name}", self._format_keep("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
         if self.gate and not tool and (first := next((item for item in changes if item.revertible), None)):
@@ -131,7 +131,9 @@ class StackCommands:
             )
         if not finding.path:
             return
-        yield NextStep("To keep it, update the app and deploy, or run", self._format_keep("accept", finding))
+        yield NextStep(
+            "If it is intended, update the template, or accept it", self._format_keep("accept", finding)
+        )
         if self.account:  # `ignore` needs the results of a scanner.
             yield NextStep("If a tool keeps making this change", self._format_keep("ignore", finding))
         # A report cannot tell a mask in the state from a value that the scan redacted.

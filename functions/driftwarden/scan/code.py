@@ -51,7 +51,7 @@ _MAX_SECONDS: Final = 120
 _DEPLOYMENT_MARGIN: Final = timedelta(minutes=10)
 """How long the rest of a deployment, such as a custom resource, may go on to update a function."""
 _MODIFIED_REASON: Final = (
-    "the function changed between its deployment and its first snapshot, so deploy its code again, or "
+    "the function changed between its deploy and its first snapshot, so deploy its code again, or "
 )
 
 

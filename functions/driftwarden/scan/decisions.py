@@ -22,7 +22,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.scan.evaluation import describe_ownership
 from driftwarden.scan.resource import ResourceScanResult
 
-_UNCHECKED_RULE: Final = "The value is undeclared, and neither a default nor a capture says what to expect."
+_UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
 _RULES_BY_SOURCE: Final = {
     Source.ACCEPTANCE: "It changed after it was accepted",
     Source.SNAPSHOT: "It changed since the scanner's snapshot",

@@ -69,7 +69,7 @@ def _describe_identity(finding: Finding) -> str | None:
     if MASK not in (path := format_path(finding.path)):
         return path
     value = strip_fingerprints(to_json_value(finding.expected if finding.live is ABSENT else finding.live))
-    # The level from an ignore file is left out, because the CLI can use another file than the scanner.
+    # The level from a rule file is left out, because the CLI can use another file than the scanner.
     level = finding.severity.built_in_level or finding.severity.level
     parts = [re.sub(r'~\d+("?)$', r"\1", path), finding.live is ABSENT, level, value]
     return None if value == MASK else json.dumps(parts, sort_keys=True)

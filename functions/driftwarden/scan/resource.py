@@ -219,7 +219,7 @@ class ResourceScanner:
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
         if record.baseline_refused:
-            reason = f"an import refused to capture a baseline; to record one, {DEPLOY_CHANGE}"
+            reason = f"cdkd imported it without a capture; to record one, {DEPLOY_CHANGE}"
             return build_uncompared_result(
                 record, Outcome.NOT_COMPARED, reason, NotComparedCause.BASELINE_REFUSED
             )

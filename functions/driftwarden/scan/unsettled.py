@@ -13,7 +13,7 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets.aliases import get_aliases
 
-UNSETTLED_REASON: Final = "a failed deployment may have changed it"
+UNSETTLED_REASON: Final = "a failed deploy may have changed it"
 _ADVICE: Final = "deploy again, or run `driftwarden drift` with --accept or --revert"
 
 

@@ -119,6 +119,7 @@ class ControlStore:
         except StateError:
             return LockStatus()
         if lock and lock.body is None:
+            # The finding history recognizes this notice by its text. Other words would alert it again.
             return LockStatus(
                 problem=f"{format_s3_uri(self.bucket.name, key)} is corrupt. Scans ignore it, but it blocks "
                 "accepts and reverts. Delete it when no deployment is running."

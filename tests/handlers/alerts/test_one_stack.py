@@ -248,7 +248,7 @@ class TestListedStack:
         stack.live["Queue"] = 90
         stack.lock()
         assert stack.scan() == []
-        assert "a deployment of this stack" in explain("Shop")
+        assert "a deploy of this stack" in explain("Shop")
 
     def test_failed_publish_is_named(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90

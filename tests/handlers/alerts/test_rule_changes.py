@@ -1,4 +1,4 @@
-"""A changed ignore file is announced once, however many stacks use it."""
+"""A changed rule file is announced once, however many stacks use it."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ def test_message_goes_to_the_default_topic_and_chat(
     stacks.scan(owner="shop")
     email, chat = published
     assert [request["TopicArn"].rpartition(":")[2] for request in published] == ["alerts", "chat"]
-    assert email["Subject"] == "CRITICAL [notice] ignore file: rules changed"
+    assert email["Subject"] == "CRITICAL [notice] rule file: rules changed"
     attributes = {name: item["StringValue"] for name, item in email["MessageAttributes"].items()}
     assert attributes.items() >= {"kind": "notice", "severity": "critical", "repeat": "false"}.items()
     assert "being migrated" in json.loads(chat["Message"])["content"]["description"]

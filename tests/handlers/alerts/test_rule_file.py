@@ -170,7 +170,7 @@ class TestInvalidFile:
         if not has_versions:
             fleet.account.versions.clear()
         (alert,) = fleet.send_event("Shop1", "Logs") + fleet.run() + fleet.run()
-        assert alert["subject"] == "HIGH [notice] ignore file: the stored file is invalid"
+        assert alert["subject"] == "HIGH [notice] rule file: the stored file is invalid"
         assert "ignore.toml:5" in alert["text"]
         assert ("stays in force" in alert["text"]) is has_versions
         fleet.subscribe("Shop1", destination="arn:aws:logs:us-east-1:999988887777:destination:copy")

@@ -199,7 +199,7 @@ class TestExecution:
         gate.record(VisibilityTimeout=45)
         assert gate.execute(plan) == {"results": {"changedSincePlanned": 2}}
         assert gate.calls.writes == []
-        assert "its entry in the state changed" in gate.list_documents("results")[0]["reason"]
+        assert "its expected values or its physical id changed" in gate.list_documents("results")[0]["reason"]
 
     def test_manually_reverted_resource_needs_no_write(self, gate: Any) -> None:
         gate.drift()

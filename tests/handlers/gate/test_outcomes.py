@@ -109,7 +109,10 @@ def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
 
 @pytest.mark.parametrize(
     ("is_write_wrong", "reason"),
-    [(True, "AWS returns a value that was not sent"), (False, "not verified: it differs from the baseline")],
+    [
+        (True, "AWS returns a value that was not sent"),
+        (False, "not verified: it differs from the expected values"),
+    ],
 )
 def test_plan_record_gives_the_reason_for_a_partial_revert(
     gate: Any, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str

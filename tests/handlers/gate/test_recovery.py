@@ -242,4 +242,4 @@ class TestEmptyPlan:
         gate.record()
         response = gate.plan()
         assert response["outcome"] == "nothingRecorded"
-        assert "records no resource" in response["why"]
+        assert "has no resource" in response["why"]

@@ -44,6 +44,6 @@ def test_unknown_resource_suggestions_are_limited(run: CliRunner) -> None:
         "Invoices": build_queue_state("q")
     }
     put_state("Large", resources)
-    assert "Large records no resource invoice. Did you mean: Invoices?" in run("read", "Large", "invoice").err
-    assert "It records: Invoices, Resource000" in run("read", "Large", "zzz").err
+    assert "Large has no resource invoice. Did you mean: Invoices?" in run("read", "Large", "invoice").err
+    assert "It has: Invoices, Resource000" in run("read", "Large", "zzz").err
     assert "and 36 more." in run("read", "Large", "zzz").err

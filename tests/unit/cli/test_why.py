@@ -37,7 +37,7 @@ def test_unknown_resource_is_error(run: CliRunner) -> None:
     put_state("Shop", {"Queue": build_queue_state(create_queue("orders"))})
     result = run("drift", "Shop", "--why", "Quue")
     assert result.status == 1
-    assert "records no resource Quue" in result.err
+    assert "has no resource Quue" in result.err
 
 
 @pytest.mark.parametrize("command", [("drift", "Shop", "--why", "Queue"), ("explain", "Shop", "Queue")])

@@ -173,7 +173,7 @@ def test_corrupted_ignore_file_fails_clearly(offset: int, deleted: int, new: str
     try:
         parse_rules(RULES[:offset] + new + RULES[offset + deleted :])
     except ConfigurationError as error:
-        assert "the ignore file" in str(error)
+        assert "the rule file" in str(error)
 
 
 def test_reading_a_state_takes_no_more_than_twenty_times_its_size() -> None:

@@ -278,7 +278,7 @@ def test_elements_stay_without_a_remove_operation(run_update: RunUpdate) -> None
     assert run_list_update(run_update, spec, ["a"], ["b"]) == [
         ("AddUserToGroup", {"UserName": "it", "GroupName": "b"})
     ]
-    with pytest.raises(UpdateFailed, match="no value to restore for the extra List entries"):
+    with pytest.raises(UpdateFailed, match="no expected value to restore for the extra List entries"):
         run_list_update(run_update, spec, ["a", "b"], ["b"])
     assert "no way to unset it" in find_unwritable_reason(spec, "List", {"List": []})
 

@@ -54,7 +54,7 @@ class _AcceptCommand:
         if not self._confirm("Accept this value? It stops alerting, and no revert undoes it."):
             return FAILED
         control.update_acceptances(self.stored.stack.ref, proposal.stack_arn, finding.logical_id, [entry])
-        out.print_line("✓ Accepted. The template is unchanged, so a deployment can overwrite the value.")
+        out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
         out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
         self._scan()
         return 0

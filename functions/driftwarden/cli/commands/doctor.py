@@ -252,7 +252,10 @@ def _check_last_scan(
         return Check("fail", name, "No readable report was found.", f"Run `{command}`.")
     if report.error and report.destroyed:
         return Check(
-            "warn", name, "The stack was destroyed.", "If it is a listed stack, deploy or unlist it."
+            "warn",
+            name,
+            "The stack was destroyed.",
+            "If it is a listed stack, deploy it or remove it from the configuration file.",
         )
     if report.error:
         return build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
@@ -278,4 +281,8 @@ def _check_permissions(name: str, report: ScanReport, command: str) -> Check | N
 
 def _check_event_history(clients: Clients) -> Iterator[Check]:
     clients.retrying_client("cloudtrail").lookup_events(MaxResults=1)
-    yield Check("ok", "CloudTrail event history", "Available. Attribution and four-eyes need no trail.")
+    yield Check(
+        "ok",
+        "CloudTrail event history",
+        "Available. It shows who made an edit or an approval, even without a trail.",
+    )

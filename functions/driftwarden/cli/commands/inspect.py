@@ -120,7 +120,7 @@ def find_resource_stack(search: StackSearch, target: str, resource: str) -> Stac
     found = list(filter(has_resource, nested)) if nested and not has_resource(root) else []
     if len(found) > 1:
         names = ", ".join(ref.name for ref in found)
-        raise UsageError(f"Several nested stacks record {resource}. Specify one of: {names}.")
+        raise UsageError(f"Several nested stacks have {resource}. Specify one of: {names}.")
     return found[0] if found else root
 
 
@@ -139,8 +139,8 @@ def get_readable_resource(state: StackState, logical_id: str) -> ResourceState:
         for row in state.unreadable:
             if row.logical_id == logical_id:
                 raise StateUnreadable(f"{logical_id} of {stack} cannot be read from the state: {row.reason}.")
-        hint = suggest_names(logical_id, state.records, "It records")
-        raise UsageError(f"{stack} records no resource {logical_id}. {hint}")
+        hint = suggest_names(logical_id, state.records, "It has")
+        raise UsageError(f"{stack} has no resource {logical_id}. {hint}")
     if not should_read(record.resource_type):
         raise ReadError(
             f"{logical_id} ({record.resource_type}) of {stack} has no readable properties in AWS: it is "

@@ -61,7 +61,7 @@ def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
     session = search.open_session(ref.source)
     state = session.store.load(ref)
     if not state.is_stable:
-        raise StateError(f"A deployment of {ref.name} is running or has failed. Let it finish, or repair it.")
+        raise StateError(f"A deploy of {ref.name} is running or has failed. Let it finish, or repair it.")
     settings = add_snapshots(
         session,
         ScanSettings(
@@ -138,9 +138,7 @@ def _print_report(
         session.out.print_lines(_format_result(item, entry))
     summary = [] if entries else ["There is no finding to keep."]
     if report.parameters:
-        summary += [
-            "Pass these parameters to the deployment. A new Default does not change an existing stack."
-        ]
+        summary += ["Pass these parameters when you deploy. A new Default does not change an existing stack."]
         summary += (f"  {shlex.quote(f'{name}={value}')}" for name, value in report.parameters.items())
     summary += report.notes
     if report.text:

@@ -88,7 +88,7 @@ def remediate_stacks(
         if not session.store.control.has_bucket:
             session.out.warn(
                 "no control bucket was found, so no accepted values or stored ignore rules are kept. If you "
-                "have any, run this in the deployment's account, or pass --control-bucket."
+                "have any, run this in the account of your deployment, or pass --control-bucket."
             )
     only, loaded = apply_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
     settings = replace(settings, only=only, includes_unsettled=True)

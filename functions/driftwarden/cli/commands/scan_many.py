@@ -96,7 +96,7 @@ def _recheck_after_deploy(
     _, report = rescan_if_deployed(state, report, session.store, lambda newer: scan_states([newer])[0])
     if not report.during_deployment:
         return report
-    warning = f"the differences may be caused by a deployment: {report.during_deployment}"
+    warning = f"the differences may be caused by a deploy: {report.during_deployment}"
     return replace(report, warnings=(*report.warnings, warning))
 
 

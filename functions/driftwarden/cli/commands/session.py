@@ -92,7 +92,7 @@ def apply_selector(
     known = set[str]().union(*names)
     only = only.expand(known)
     if unknown := sorted(only.paths.keys() - known):
-        hint = suggest_names(unknown[0], sorted(known), "They record")
+        hint = suggest_names(unknown[0], sorted(known), "They have")
         raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}. {hint}")
     return only, [
         stack

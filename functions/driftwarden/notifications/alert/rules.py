@@ -1,4 +1,4 @@
-"""Builds the alert about a changed ignore file."""
+"""Builds the alert about a changed rule file."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -
         ]
         omitted = len(ranked) - len(entries)
         lines = [
-            f"Ignore file {uri}: {headline}.",
+            f"Rule file {uri}: {headline}.",
             "",
             *(f"{entry['severity'].upper()}  {entry['message']}" for entry in entries),
             *([f"and {omitted:,} more"] if omitted else []),
@@ -41,7 +41,7 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -
             "If you did not expect this change, check who may write to the bucket.",
         ]
         return Alert(
-            subject=format_subject(level, "notice", "ignore file", headline),
+            subject=format_subject(level, "notice", "rule file", headline),
             text="\n".join(map(escape_controls, lines)),
             json=dumps(fields | {"notices": entries, "omitted": {"notices": omitted}}).decode(),
             attributes=attributes | {"repeat": "false", "exitStatus": "0"},

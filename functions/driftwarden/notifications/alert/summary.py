@@ -173,8 +173,8 @@ class AlertSummary:
         conditions = {
             "The stack was destroyed. Retained resources may still have drift.": document.destroyed,
             "The rest of the stack was not scanned.": document.is_partial and self.kind == "resolved",
-            "A deployment was running.": document.during_deployment,
-            "Flapping: more changes at this severity wait for the next reminder.": changes.flapping,
+            "A deploy was running.": document.during_deployment,
+            "Flapping: alerts at this severity are held until the next reminder.": changes.flapping,
         }
         # The warnings name the buckets whose rules and acceptances applied.
         warnings = document.warnings[-2:] if self.kind in ("accepted", "notice") else []

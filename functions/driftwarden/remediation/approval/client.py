@@ -170,7 +170,7 @@ class ApprovalClient:
             arns = {run["executionArn"] for pages in listings for page in pages for run in page["executions"]}
         except (BotoCoreError, ClientError) as error:
             raise GateError(
-                f"The runs of {machine} could not be listed ({format_aws_error(error)})."
+                f"The executions of {machine} could not be listed ({format_aws_error(error)})."
             ) from error
         with ThreadPoolExecutor(8) as pool:
             requests = filter(None, pool.map(lambda arn: self._summarize(self._describe_run(arn)), arns))

@@ -56,7 +56,7 @@ class PlanExecutor:
             The results of all approved resources, sorted by logical id.
 
         Raises:
-            GateError: The plan is not approved, the run was stopped, or the invocation is out of time.
+            GateError: The plan is not approved, the execution was stopped, or the invocation is out of time.
             LockHeld: Another process holds the stack's lock.
             StateError: The stack's state could not be loaded.
             PublishError: A result could not be read or stored.
@@ -108,7 +108,7 @@ class PlanExecutor:
                     task,
                     RevertStatus.FAILED,
                     "an earlier attempt was interrupted while reverting this resource, which now matches "
-                    "neither the plan nor the baseline; inspect it, then request a new revert",
+                    "neither the plan nor the expected values; inspect it, then request a new revert",
                 )
             elif conflict:
                 record(
@@ -119,7 +119,7 @@ class PlanExecutor:
             elif remaining is None and current.state != plan.plan.state:
                 record(task, RevertStatus.CHANGED, STATE_CHANGED_REASON)
             elif remaining is None:
-                record(task, RevertStatus.REVERTED, "already matches the baseline; no update was sent")
+                record(task, RevertStatus.REVERTED, "already has the expected values; no update was sent")
             else:
                 ready.append(remaining)
         reverter = self.stack.create_reverter()
@@ -228,7 +228,7 @@ def _revalidate_task(
     conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
     approved: list[PlanEntry | None] = [task.step and step, task.removal and removal]
     if not conflict and not all(has_requested_values(entry) for entry in approved if entry):
-        conflict = "a masked value changed, or the request has no digest of it"
+        conflict = "a masked value changed, or the request has no hash of it"
     remaining = replace(task, step=step and task.step, removal=removal and task.removal)
     is_done = not remaining.items
     return (None if conflict or is_done else remaining), conflict

@@ -54,7 +54,7 @@ _SUBJECTS: Final = {
     RunStatus.REJECTED: "rejected, nothing was changed",
     RunStatus.EXPIRED: "expired, nothing was changed",
     RunStatus.CANCELLED: "cancelled, nothing was changed",
-    RunStatus.STOPPED: "the run was stopped",
+    RunStatus.STOPPED: "the execution was stopped",
     RunStatus.FAILED: "the revert failed",
 }
 _LEVELS: Final = {

@@ -23,8 +23,8 @@ _MAX_CAUSES: Final = 20
 """A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
 _UNCHANGED_LABELS: Final = {
     "preserved": "tags that AWS services wrote",
-    "leftAlone": "live values that are not in the baseline",
-    "kept": "properties whose recorded value is masked or cannot be resolved",
+    "leftAlone": "live values that the template does not declare",
+    "kept": "properties whose expected value is masked or cannot be resolved",
 }
 _MAX_LINES_FOR_ONE_FINDING: Final = 20
 _STATUS_MESSAGES: Final = {
@@ -34,7 +34,7 @@ _STATUS_MESSAGES: Final = {
     "rejected": "the revert was rejected. Nothing was changed.",
     "expired": "the request expired. Nothing was changed.",
     "cancelled": "the request was cancelled. Nothing was changed.",
-    "stopped": "the run was stopped. Any results so far are listed below.",
+    "stopped": "the execution was stopped. Any results so far are listed below.",
     "failed": "the revert failed.",
 }
 

@@ -74,7 +74,7 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):
-        return f"the gate never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+        return f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
     if fix := describe(required):
         return f"the revert role is not allowed to make this change; {fix}"
     for name, access in list_possible_access(update).items():

@@ -185,7 +185,7 @@ def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
         return "its undeclared values changed"
     differs = {
         "its live values changed": before.live_digest != current.live_digest,
-        "its entry in the state changed": before.physical_id != current.physical_id
+        "its expected values or its physical id changed": before.physical_id != current.physical_id
         or _get_baseline_values(before) != _get_baseline_values(current),
     }
     reasons = [text for text, applies in differs.items() if applies]
@@ -215,7 +215,10 @@ def verify_resources(
     for name in decision.logical_ids:
         status, reason = VerificationStatus.IN_SYNC, ""
         if name in still_drifted:
-            status, reason = VerificationStatus.DRIFTED, "it differs from the baseline after the revert"
+            status, reason = (
+                VerificationStatus.DRIFTED,
+                "it differs from the expected values after the revert",
+            )
         elif name in still_undeclared:
             status, reason = VerificationStatus.DRIFTED, "undeclared values are present after the revert"
         elif name in unread:

@@ -63,7 +63,7 @@ def _explain_state(finding: TrackedFinding, is_waiting: bool) -> list[str]:
     if finding.state is FindingState.UNKNOWN:
         sentences.append("The last scan could not check it.")
     if finding.alerted:
-        grouping = "in the fleet's first inventory" if finding.is_in_inventory else "with other findings"
+        grouping = "in the fleet's inventory" if finding.is_in_inventory else "with other findings"
         sentences.append(f"Alerted at {finding.last_alerted}{finding.alerted.grouping and f', {grouping}'}.")
         if finding.alerted.flapping and finding.is_flapping and not is_waiting:
             sentences.append("It keeps changing, so its further changes are not alerted.")
@@ -88,7 +88,7 @@ def _explain_due(finding: TrackedFinding, sender: AlertSender) -> str:
 
 def _explain_deferred(finding: TrackedFinding) -> str:
     stack = "another stack" if finding.awaits_deployment and not finding.alerted else "this stack"
-    return f"The alert is held for up to an hour, because a deployment of {stack} may explain the change."
+    return f"The alert is held for up to an hour, because a deploy of {stack} may explain the change."
 
 
 def _explain_reminder(
@@ -98,7 +98,7 @@ def _explain_reminder(
         interval = get_fleet_interval(finding.level, period, sender.reminders or {})
         if interval == FLEET_INTERVALS[period]:
             return f"It is in the fleet's {period} reminder."
-        return f"The rule file has the fleet remind of it every {interval / timedelta(hours=1):,g} hour(s)."
+        return f"The rule file sets its reminder to every {interval / timedelta(hours=1):,g} hour(s)."
     due = parse_timestamp(alerted_at) + {**REMINDER_INTERVALS, **(sender.reminders or {})}[finding.level]
     condition = ", unless the rule file changes that" if sender.reminders is None else ""
     return f"Next reminder: the first scan after {format_timestamp(due)}{condition}."

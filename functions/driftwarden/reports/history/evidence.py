@@ -52,10 +52,10 @@ class ScanInputs:
 
     Attributes:
         records: The stack's resources by logical id.
-        rules: The rules of the ignore file; None if they could not be read or recorded.
+        rules: The rules of the rule file; None if they could not be read or recorded.
         used_rules: Those that matched.
         lacks_acceptances: Whether the accepted values could not be loaded.
-        lacks_rules: Whether the ignore file is invalid and has no valid version.
+        lacks_rules: Whether the rule file is invalid and has no valid version.
         next_scan_within: The longest time until the next scan.
         revision: The stack's revision.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.

@@ -19,11 +19,7 @@ def summarize_scan(report: ScanReport) -> LastScan:
     """Return the outcome, coverage and location of a full or failed scan."""
     gaps = [
         *(["The stack has no resource to compare."] if not (report.resources or report.error) else []),
-        *(
-            [f"The scan ran during a deployment: {report.during_deployment}"]
-            if report.during_deployment
-            else []
-        ),
+        *([f"The scan ran during a deploy: {report.during_deployment}"] if report.during_deployment else []),
         *list_warnings((), report.resources),
         *list_unsupported(report.resources),
         *(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources)),

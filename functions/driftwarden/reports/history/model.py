@@ -57,8 +57,8 @@ END_REASONS: Final = {
     FindingState.REVERTED: "a revert restored the expected value",
     FindingState.ACCEPTED: "a person accepted the live value",
     FindingState.DECLARED: "a template changed and now declares the live value",
-    FindingState.OVERWRITTEN: "a deployment overwrote the edit",
-    FindingState.REPLACED: "a deployment replaced the resource",
+    FindingState.OVERWRITTEN: "a deploy overwrote the edit",
+    FindingState.REPLACED: "a deploy replaced the resource",
     FindingState.REMOVED: "the resource left the stack",
 }
 
@@ -71,7 +71,7 @@ def _validate_digests(expectation: Expectation) -> Expectation:
         value for item in fields(expectation) if isinstance(value := getattr(expectation, item.name), str)
     )
     if not all(re.fullmatch("[0-9a-f]*", text) for text in texts):
-        raise ValueError("a digest is not hexadecimal")
+        raise ValueError("a hash is not hexadecimal")
     return expectation
 
 
@@ -298,7 +298,7 @@ class FindingHistory(VersionedModel):
         read_at: Start of the last scan that compared a resource, by logical id. The key "" is the default.
         recheck_at: When the listed side effects of a deployment must be checked again, or "".
         deferred_since: When alerts were first deferred for the running deployment.
-        rules: Descriptions of the ignore file's rules for this stack, by digest; None until first read.
+        rules: Descriptions of the rule file's rules for this stack, by digest; None until first read.
         used_rules: Ids of the rules that matched in the stack (see `rules.py`).
         pending_notices: Notices that have not been alerted yet.
         active_notices: Notices that the last scan reported. They are not alerted again while they last.

@@ -76,5 +76,7 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
     if suppression:
         return "" if suppression.pins_value or suppression.managed_by else format_suppression(suppression)
     return (
-        "" if finding.severity.level is level else f"lowered to {finding.severity.level} by a severity rule"
+        ""
+        if finding.severity.level is level
+        else f"lowered to {finding.severity.level} by a severity override"
     )

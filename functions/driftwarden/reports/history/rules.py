@@ -1,4 +1,4 @@
-"""The record of an ignore file's rules, which all scans that read the file share."""
+"""The record of a rule file's rules, which all scans that read the file share."""
 
 import hashlib
 from collections.abc import Iterable, Mapping
@@ -26,7 +26,7 @@ _DIGEST_LENGTH: Final = 32
 
 
 class RuleRecord(VersionedModel):
-    """The last known rules of one ignore file, and the changes that subscribers have not received.
+    """The last known rules of one rule file, and the changes that subscribers have not received.
 
     Attributes:
         uri: The file's S3 URI.

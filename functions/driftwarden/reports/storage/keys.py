@@ -117,7 +117,7 @@ def build_account_key(role_arn: str) -> str:
 
 
 def build_rule_record_key(uri: str) -> str:
-    """Return `rules/{bucket}/{key}.json`, the key of the record of the ignore file at an S3 URI."""
+    """Return `rules/{bucket}/{key}.json`, the key of the record of the rule file at an S3 URI."""
     bucket, _, key = uri.removeprefix("s3://").partition("/")
     return f"{RULE_RECORDS}{bucket}/{encode_segment(key)}.json"
 

@@ -40,7 +40,7 @@ def _check_value_known(update: ResourceUpdate) -> None:
     if _ENCRYPTED in (update.get("main.Type"), update.desired.get("Type")):
         raise UpdateFailed("the value of a SecureString is not read, and any update would overwrite it")
     if not update.desired.get("Value"):
-        raise UpdateFailed("the baseline has no value for the parameter")
+        raise UpdateFailed("the expected values have no value for the parameter")
 
 
 def _clear_removed_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:

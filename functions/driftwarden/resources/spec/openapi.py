@@ -22,7 +22,7 @@ from driftwarden.resources.spec.responses import get_path
 
 EXTENSION: Final = "x-amazon-apigateway-"
 REIMPORT: Final = (
-    "the OpenAPI definition sets it, and a deployment imports that only if it changed; restore it by hand, "
+    "the OpenAPI definition sets it, and a deploy imports that only if it changed; restore it by hand, "
     "or change the definition (for example `info.version`) and deploy"
 )
 

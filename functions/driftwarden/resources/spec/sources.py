@@ -22,7 +22,7 @@ SCHEMA_DESCRIPTION: Final = "its description in the registry schema"
 UNDOCUMENTED: Final = "undocumented; inferred from the property's meaning"
 """The weakest evidence. For example, filters and memberships are assumed to be unordered."""
 
-CDKD_READER: Final = "cdkd's reader, which captures the baselines"
+CDKD_READER: Final = "cdkd's reader, which writes the captures"
 
 CDKD_PROVIDER: Final = "cdkd's provider for the type, whose author tested it against AWS"
 

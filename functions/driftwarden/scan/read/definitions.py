@@ -40,7 +40,7 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
         response = access.request("s3", "GetObject", request, access.region)
         with closing(response["Body"]) as body:
             if _may_have_changed(response, location, deployed_at):
-                raise ValueUnavailable("the S3 object was overwritten after the deployment")
+                raise ValueUnavailable("the S3 object was overwritten after the deploy")
             content: bytes = body.read(MAX_DEFINITION_MIB * 2**20 + 1)
         if len(content) > MAX_DEFINITION_MIB * 2**20:
             raise ValueUnavailable(f"the S3 object is larger than {MAX_DEFINITION_MIB} MiB")

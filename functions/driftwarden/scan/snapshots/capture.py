@@ -168,7 +168,7 @@ class CaptureComparison:
     def iter_decisions(self, earlier: Properties) -> Iterator[Decision]:
         """Yield a decision for each value that is as in the capture that an earlier scan stored."""
         for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
-            yield Decision(path, Verdict.EQUAL, "The live value equals the one that a scanner captured.")
+            yield Decision(path, Verdict.EQUAL, "The live value equals the one in the scanner's snapshot.")
 
     def update_capture(self) -> dict[str, Any]:
         """Return the capture with the values that became available, but none that the scan reported."""

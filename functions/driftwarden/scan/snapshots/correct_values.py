@@ -31,7 +31,7 @@ from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.secrets.redact import Redactor
 
 _CHILD_PATH: Final = ("Child",)
-_REASON: Final = "a deployment is running, and the last scan before it found this value correct"
+_REASON: Final = "a deploy is running, and the last scan before it found this value correct"
 
 
 def digest_correct_values(

@@ -188,7 +188,7 @@ class SnapshotDiffer:
             remaining = tuple(item for item in result.differences if item not in found)
             return replace(result, differences=remaining), None, found
         suppression = Suppression(
-            kind=SuppressionKind.OTHER_STACK, reason="side effect of the deployment", recheck_at=recheck_at
+            kind=SuppressionKind.OTHER_STACK, reason="side effect of the deploy", recheck_at=recheck_at
         )
         differences = (replace(d, suppression=suppression) if d in found else d for d in result.differences)
         return replace(result, differences=tuple(differences)), effects, []

@@ -155,7 +155,7 @@ class SnapshotStore:
             self._after = None
             return str(error)
         if self._before is None:
-            return f"{message} Undeclared values are captured again as they are now."
+            return f"{message} A new snapshot records the undeclared values as they are now."
         return message if self._primary else f"{message} Its backup is used."
 
     def save(self, *, is_partial: bool = False) -> None:

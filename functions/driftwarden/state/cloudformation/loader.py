@@ -148,7 +148,7 @@ class StackLoader(Lookups):
         status = row["ResourceStatus"]
         # A nested stack has its own report, which explains its status.
         if not is_stable_status(status) and record.resource_type != NESTED_STACK_TYPE:
-            advice = "scan again after the deployment" if self._stack.is_deploying else "repair the stack"
+            advice = "scan again after the deploy" if self._stack.is_deploying else "repair the stack"
             reason = f"its status in CloudFormation is {status}; {advice}"
             record = replace(record, id_error=UnknownValue(path=(), reason=reason, fixable=True))
             if not status.endswith("_IN_PROGRESS"):

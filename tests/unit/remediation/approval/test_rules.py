@@ -178,10 +178,10 @@ class TestPlanEntryComparison:
         ("change", "message"),
         [
             ({"liveDigest": "e" * 64}, "its live values changed"),
-            ({"physicalId": "other"}, "its entry in the state changed"),
+            ({"physicalId": "other"}, "its expected values or its physical id changed"),
             (
                 {"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]},
-                "its entry in the state changed",
+                "its expected values or its physical id changed",
             ),
             ({"warnings": ["messages are lost"]}, "its planned update changed"),
             ({"leftAlone": ["X"]}, "its planned update changed"),

@@ -90,14 +90,17 @@ def test_plan_change_names_every_cause(plan: PlanDocument) -> None:
     before, (removal,) = plan.plan.resources[0], plan.plan.removals
     changes = [{"path": "DelaySeconds", "from": 120, "to": 30}]
     moved = PlannedResource.model_validate(make_resource("Orders", liveDigest="e" * 64, changes=changes))
-    assert describe_plan_change(before, moved) == "its live values changed and its entry in the state changed"
+    assert (
+        describe_plan_change(before, moved)
+        == "its live values changed and its expected values or its physical id changed"
+    )
     assert describe_plan_change(before, removal) == "its undeclared values changed"
 
 
 @pytest.mark.parametrize(
     ("remains", "answer", "expected"),
     [
-        ("resources", YES, (DRIFTED, "it differs from the baseline after the revert")),
+        ("resources", YES, (DRIFTED, "it differs from the expected values after the revert")),
         ("removals", YES, (DRIFTED, "undeclared values are present after the revert")),
         ("", Answer.no("it was accepted"), (DRIFTED, "it was accepted")),
         ("", Answer.unknown("it was not read"), (VerificationStatus.UNKNOWN, "it was not read")),

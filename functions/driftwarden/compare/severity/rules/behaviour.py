@@ -33,7 +33,7 @@ RULES: Final = (
         paths="Code.** CodeSha256 Runtime Handler Layers.* Architectures.* PackageType ImageConfig.**",
         when=triggers.undirected(triggers.is_changed, "code cannot be ranked"),
         level=SeverityLevel.HIGH,
-        reason="the code or runtime differs from the deployment",
+        reason="the code or runtime differs from the deployed one",
         controls="Lambda.2",
     ),
     BuiltinRule(
@@ -52,7 +52,7 @@ RULES: Final = (
         "DefaultArguments.--extra-* DefaultArguments.--additional-python-modules *S3Path Content",
         when=triggers.undirected(triggers.is_changed, "code cannot be ranked"),
         level=SeverityLevel.HIGH,
-        reason="the code differs from the deployment",
+        reason="the code differs from the deployed code",
     ),
     BuiltinRule(
         id="B-CODE",

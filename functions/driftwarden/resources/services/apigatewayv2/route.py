@@ -37,7 +37,7 @@ def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[
     """Send the authorization fields together. Never open a route because its baseline has no type."""
     kind = update.get_desired("AuthorizationType")
     if update.is_unset("AuthorizationType"):
-        raise UpdateFailed("the baseline has no authorization type for the route")
+        raise UpdateFailed("the expected values have no authorization type for the route")
     request["AuthorizationType"] = kind
     if kind in _WITH_AUTHORIZER:
         request["AuthorizerId"] = update.desired.get("AuthorizerId", "")
@@ -83,7 +83,7 @@ ROUTE = ResourceType(
             write=_AUTHORIZE,
             warn=RevertWarning("anyone can call the route", becomes("NONE")),
             refuse=RevertWarning(
-                "the baseline has no authorization type for the route", lambda desired, _: not desired
+                "the expected values have no authorization type for the route", lambda desired, _: not desired
             ),
         ),
         "AuthorizerId": Prop(

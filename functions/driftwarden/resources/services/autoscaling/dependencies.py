@@ -25,7 +25,7 @@ def drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> 
     configured = [name for name in drifted if not update.is_unset(name)]
     declared = [name for name in configured if name in update.record.properties] or configured
     if drifted and not declared:
-        raise UpdateFailed("the baseline has no launch template or mixed instances policy")
+        raise UpdateFailed("the expected values have no launch template or mixed instances policy")
     request |= {name: _drop_redundant_template_name(drifted[name]) for name in declared[:1]}
     return request if len(request) > 1 else {}
 

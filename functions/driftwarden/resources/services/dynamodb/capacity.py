@@ -41,7 +41,7 @@ def update_billing_mode(update: ResourceUpdate) -> None:
         return
     units = _get_capacity_units(update.desired)
     if not units:
-        raise UpdateFailed("the baseline has no provisioned capacity for the table")
+        raise UpdateFailed("the expected values have no provisioned capacity for the table")
     recorded = _get_indexes_by_name(update.desired)
     extra = _list_extra_indexes(update)
     index_units = {
@@ -50,7 +50,7 @@ def update_billing_mode(update: ResourceUpdate) -> None:
         if name not in extra
     }
     if not all(index_units.values()):
-        raise UpdateFailed("the baseline has no provisioned capacity for an index")
+        raise UpdateFailed("the expected values have no provisioned capacity for an index")
     # The switch needs capacity for every index, and the baseline has none for these.
     _delete_indexes(update, extra)
     indexes = [{"Update": {"IndexName": name, _UNITS: capacity}} for name, capacity in index_units.items()]
@@ -64,7 +64,7 @@ def update_throughput(update: ResourceUpdate) -> None:
         return
     units = _get_capacity_units(update.desired)
     if not units:
-        raise UpdateFailed("the baseline has no provisioned capacity for the table")
+        raise UpdateFailed("the expected values have no provisioned capacity for the table")
     update_table(update, ProvisionedThroughput=units)
 
 

@@ -106,7 +106,7 @@ def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
     if targets.keys() == {"InstanceId", "NetworkInterfaceId"}:
         del targets["NetworkInterfaceId"]
     if len(targets) != 1:
-        raise UpdateFailed(f"the baseline must have exactly one target, but has {len(targets)}")
+        raise UpdateFailed(f"the expected route must have exactly one target, but has {len(targets)}")
     return next(iter(targets.items()))
 
 

@@ -96,7 +96,7 @@ _VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions"
 def _set_rules(name: str, update: ResourceUpdate) -> None:
     """Apply the rule difference, authorizing before revoking so that connections are not interrupted."""
     if name not in update.desired:
-        raise UpdateFailed(f"the baseline has no {name}, so the rules to keep are unknown")
+        raise UpdateFailed(f"the expected values have no {name}, so the rules to keep are unknown")
     direction, peers = DIRECTIONS[name]
     for verb, rules in zip(_VERBS, _diff_rules(update, name), strict=True):
         for rule in rules:

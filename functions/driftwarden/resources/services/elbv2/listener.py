@@ -76,7 +76,7 @@ def _get_default_certificate(certificates: Any) -> Any:
 def _build_certificates(update: ResourceUpdate) -> Any:
     desired, live = map(_get_default_certificate, update.get_values("Certificates"))
     if desired is ABSENT:
-        raise UpdateFailed("the baseline has no certificate for this HTTPS or TLS listener")
+        raise UpdateFailed("the expected values have no certificate for this HTTPS or TLS listener")
     return ABSENT if desired == live else [{"CertificateArn": desired}]
 
 

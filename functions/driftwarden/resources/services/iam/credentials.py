@@ -24,7 +24,7 @@ def _set_role(update: ResourceUpdate) -> None:
     )
     for role in new:
         if update.call_read("GetRole", {"RoleName": role}, not_configured_codes=NOT_FOUND) is ABSENT:
-            raise UpdateFailed(f"the baseline role {role} does not exist any more")
+            raise UpdateFailed(f"the expected role {role} does not exist any more")
     profile = {"InstanceProfileName": update.id}
     for role in old:
         update.call(

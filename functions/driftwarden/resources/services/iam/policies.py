@@ -83,7 +83,7 @@ def _put_documents(update: ResourceUpdate) -> None:
 def _put_documents_of_kind(update: ResourceUpdate, kind: str, get: str, name_field: str) -> None:
     desired, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
     if not desired:
-        raise UpdateFailed(f"the baseline has no document for the inline policy {name}")
+        raise UpdateFailed(f"the expected values have no document for the inline policy {name}")
     principals = update.desired.get(kind) or []
     for principal in principals:
         policy = {name_field: principal, "PolicyName": name}
@@ -164,7 +164,7 @@ def _build_attach_write(kind: str) -> ListWrite:
 
 
 _ATTACHED_ELSEWHERE: Final = RevertWarning(
-    "it is attached to principals that are not in the baseline, which would lose permissions",
+    "it is attached to principals that the template does not name, which would lose permissions",
     removes_elements,
 )
 

@@ -60,7 +60,7 @@ def build_inline_policies_write(kind: str) -> CustomWrite:
         for policy in sorted(diff(update)[0], key=lambda policy: policy["PolicyName"] in live):
             if not policy.get("PolicyDocument"):
                 raise UpdateFailed(
-                    f"the baseline has no document for the inline policy {policy['PolicyName']}"
+                    f"the expected values have no document for the inline policy {policy['PolicyName']}"
                 )
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
             update.call(put, {**name, "PolicyDocument": json_document.write(policy["PolicyDocument"])})

@@ -294,7 +294,7 @@ def _build_record_target(update: ResourceUpdate) -> dict[str, Any]:
     if not update.is_unset("AliasTarget"):
         return {"AliasTarget": {"EvaluateTargetHealth": False, **update.get_desired("AliasTarget")}}
     if not values or update.is_unset("TTL"):
-        raise UpdateFailed("the baseline has neither values with a TTL nor an alias target")
+        raise UpdateFailed("the expected values have neither values with a TTL nor an alias target")
     records = [{"Value": value} for value in update.get_desired("ResourceRecords")]
     return {"TTL": update.get_desired("TTL"), "ResourceRecords": records}
 

@@ -253,7 +253,7 @@ BUCKET = ParentType(
             write=writes.PUBLIC_ACCESS,
             unset=ABSENT,
             refuse=RevertWarning(
-                "the baseline has no Block Public Access settings, and removing the current ones could "
+                "the expected values have no Block Public Access settings, and removing the live ones could "
                 "make the bucket public",
                 writes.removes_public_access_block,
             ),

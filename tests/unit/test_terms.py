@@ -1,0 +1,80 @@
+"""Messages, help and generated reference pages use the words of the glossary."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+from scripts import generate_cli_reference, generate_config_reference
+
+ROOT: Final = Path(__file__).parents[2]
+RETIRED: Final = {
+    "rule file": r"ignore file",
+    "expected value": r"\bbaselines?\b",
+    "hash": r"\bdigests?\b",
+    "snapshot": r"scanner(?:'s)? captur",
+    "approval gate": r"approval workflow|\b(?:the|this) gate\b",
+    "revert role": r"writer role|(?<!-)\breverter\b",
+    "hub account": r"deployment's account",
+    "location": r"state source",
+    "deploy": r"\b(?:after|before|during|by) (?:an?|the) deployment\b|(?:failed|last|running) deployment"
+    r"|deployment (?:(?:is|was) running|(?:can |may )?(?:changes|deletes|overw|replace|update))",
+}
+"""Patterns of retired words, by the term to use instead."""
+PATTERN: Final = re.compile("|".join(RETIRED.values()), re.IGNORECASE)
+EXCEPTIONS: Final = (
+    "no observed-capture baseline",  # cdkd documents this line.
+    "Delete it when no deployment is running",  # Finding histories store this notice.
+    "serves its last deployment",  # API Gateway's term.
+    "until a deployment replaces them",  # ECS's term.
+)
+
+
+def find_retired(text: str) -> list[str]:
+    """Return the terms that the text should use."""
+    for phrase in EXCEPTIONS:
+        text = text.replace(phrase, "")
+    return [term for term, pattern in RETIRED.items() if re.search(pattern, text, re.IGNORECASE)]
+
+
+def iter_messages(source: str) -> Iterator[str]:
+    """Yield the string literals that have several words, without docstrings and regular expressions."""
+    nodes = list(ast.walk(ast.parse(source)))
+    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    for node in nodes:
+        is_text = isinstance(node, ast.Constant) and node not in docstrings
+        if is_text and isinstance(text := node.value, str) and " " in text and "(?" not in text:
+            yield text
+
+
+def iter_texts() -> Iterator[tuple[str, str]]:
+    """Yield each text that a user may read, after the name of its file."""
+    for path in (*ROOT.glob("functions/**/*.py"), *ROOT.glob("infra/*.py"), *ROOT.glob("infra/*/*.py")):
+        if PATTERN.search(source := path.read_text(encoding="utf-8")):
+            yield from ((path.name, text) for text in iter_messages(source))
+    for path in ROOT.glob("functions/**/*.j2"):
+        yield from ((path.name, line) for line in path.read_text(encoding="utf-8").splitlines())
+    for generator in (generate_cli_reference, generate_config_reference):
+        yield from ((generator.TARGET.name, line) for line in generator.render_page().splitlines())
+
+
+def test_no_message_has_a_retired_term() -> None:
+    assert [(name, text, terms) for name, text in iter_texts() if (terms := find_retired(text))] == []
+
+
+@pytest.mark.parametrize(
+    ("source", "terms"),
+    [
+        ('print(f"Add {rule} to the ignore " "file.")', ["rule file"]),
+        ('reason = "a deployment overwrote the edit"', ["deploy"]),
+        ('reason = "Upgrade the deployment."', []),
+        ('"""Compare with the baseline."""', []),
+    ],
+)
+def test_finds_retired_terms_only_in_messages(source: str, terms: list[str]) -> None:
+    assert [term for text in iter_messages(source) for term in find_retired(text)] == terms
