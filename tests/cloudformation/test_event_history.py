@@ -182,7 +182,7 @@ class TestSideEffects:
         shop.deploy()
         arguments = ("drift", "Shop", "--source", "cloudformation", "--strict")
         result = shop.account.run(*arguments)
-        assert (result.status, f"{DERIVED}: side effect of the deployment" in result.out) == (0, True)
+        assert (result.status, f"{DERIVED}: side effect of the deploy" in result.out) == (0, True)
         shop.records.append(shop.build_record())
         assert shop.account.run(*arguments).status == 1
 

@@ -96,7 +96,7 @@ def test_resource_in_progress_is_not_compared_at_all(account: Account) -> None:
         stack.set_status("UPDATE_IN_PROGRESS")
         stack.rows[logical_id]["ResourceStatus"] = "UPDATE_IN_PROGRESS"
     text = account.run("drift", "Shop").out
-    assert (text.count("scan again after the deployment"), "PARTIALLY" in text) == (1, False)
+    assert (text.count("scan again after the deploy"), "PARTIALLY" in text) == (1, False)
 
 
 def test_malformed_template_fails_only_its_stack(account: Account) -> None:
