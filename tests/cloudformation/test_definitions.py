@@ -532,8 +532,8 @@ def test_capture_of_cdkd_is_compared_after_the_object_expired(account: Account, 
 @pytest.mark.parametrize(
     ("content", "options", "reason"),
     [
-        ("StartAt: Other", {"days_ago": 1}, "overwritten after the deployment"),
-        ("StartAt: Other", {"days_ago": 1, "Version": "null"}, "overwritten after the deployment"),
+        ("StartAt: Other", {"days_ago": 1}, "overwritten after the deploy"),
+        ("StartAt: Other", {"days_ago": 1, "Version": "null"}, "overwritten after the deploy"),
         ("", {"Key": "expired"}, "no longer exists"),
         (b"\xff", {}, "not UTF-8"),
         ("a" * (2 * 2**20 + 1), {}, "larger than 2 MiB"),

@@ -108,7 +108,7 @@ class TestExplain:
             "+/- VisibilityTimeout: 60 -> 77",
             "medium: behaviour may differ [G5]",
             "VisibilityTimeout: persisting since 2026-03-02T08:00:00Z",
-            "or run: driftwarden accept ",
+            "or accept it: driftwarden accept ",
         ):
             assert expected in result.out
 
