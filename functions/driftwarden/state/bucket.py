@@ -194,7 +194,7 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
     tried = format_untrusted(explicit) if explicit else f"{current}, then {legacy}"
     raise StateBucketNotFound(
         f"There is no state bucket (tried: {tried}). Name it with --state-bucket or CDKD_STATE_BUCKET, or "
-        "with state_bucket in the configuration file."
+        "with the setting state_bucket."
     )
 
 

@@ -255,7 +255,7 @@ def _check_last_scan(
             "warn",
             name,
             "The stack was destroyed.",
-            "If it is a listed stack, deploy it or remove it from the configuration file.",
+            "If it is a listed stack, deploy it again or remove its entry.",
         )
     if report.error:
         return build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
