@@ -12,6 +12,7 @@ from textwrap import indent
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from driftwarden.core.model import DeletedResource, LiveResource
 from driftwarden.core.property_paths import replace_value
@@ -205,6 +206,95 @@ def test_shared_anchor_is_refused(shop: Shop) -> None:
     assert "also supplies Jobs:DelaySeconds" in shop.refuse()
 
 
+@pytest.mark.parametrize(
+    ("head", "value", "other"),
+    [
+        ("Mappings:\n  M: {dev: &a {b: 5}, prod: *a}\n", "!FindInMap [M, prod, b]", "Mappings.M.dev"),
+        ("Parameters:\n  Wait: {Type: Number, Default: &a 5}\n", "*a", "Parameters.Wait"),
+        ("Conditions:\n  C: !Equals [a, a]\n", "!If [C, &a 5, *a]", "Jobs:DelaySeconds"),
+    ],
+)
+def test_anchor_that_other_stacks_read_is_refused(shop: Shop, head: str, value: str, other: str) -> None:
+    shop.deploy(queue(f"DelaySeconds: {value}"), head=head)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    assert f"also supplies {other}" in shop.refuse()
+
+
+def test_removal_leaves_the_branches_of_other_stacks(shop: Shop) -> None:
+    tags = ["Tags:", "- !If [C, {Key: a, Value: b}, !Ref AWS::NoValue]", "- {Key: c, Value: d}"]
+    audit = declare("Audit", "Logs::LogGroup", "RetentionInDays: !If [C, 7, 30]")
+    shop.deploy(audit, queue(*tags), head="Conditions:\n  C: !Equals [a, b]\n")
+    shop.edit("Audit", {"RetentionInDays": 0})
+    shop.edit("Jobs", {"Tags": []})
+    assert shop.keep()[1:] == ['+RetentionInDays: !If [C, 7, !Ref "AWS::NoValue"]', "-- {Key: c, Value: d}"]
+
+
+@pytest.mark.parametrize("value", ["!Sub '${Wait}.a.${AWS::Region}'", "!Join [., [!Ref Wait, a, us-east-1]]"])
+def test_changed_text_keeps_its_parameters_or_says_so(shop: Shop, value: str) -> None:
+    shop.deploy(function(f"Description: {value}"), head=WAIT)
+    shop.edit("Worker", {"Description": "5.b55.us-east-1"})
+    assert "${Wait}.b55.${AWS::Region}" in shop.run().out
+    shop.edit("Worker", {"Description": "6.a.us-east-1"})
+    assert "A literal replaces Wait at" in shop.run().out
+
+
+def test_substitution_of_a_parameter_alone_changes_the_parameter(shop: Shop) -> None:
+    shop.deploy(function("Description: !Sub '${Wait}'"), head=WAIT.replace(", MaxValue: 100", ""))
+    shop.edit("Worker", {"Description": "9"})
+    assert "\n  Wait=9\n" in shop.run().out
+    shop.edit("Worker", {"Description": "nine"})
+    assert "The Type of the parameter Wait" in shop.refuse()
+
+
+@pytest.mark.parametrize(
+    ("head", "value"),
+    [
+        ("Parameters:\n  DbPassword: {Type: String, Default: a}\n", "!Ref DbPassword"),
+        ("Mappings:\n  M: {a: {DbPassword: b}}\n", "!FindInMap [M, a, DbPassword]"),
+    ],
+)
+def test_value_whose_source_is_named_like_a_secret_is_refused(shop: Shop, head: str, value: str) -> None:
+    shop.deploy(function(f"Environment: {{Variables: {{DB: {value}}}}}"), head=head)
+    shop.edit("Worker", {"Environment.Variables.DB": SECRET})
+    assert "dynamic reference" in shop.refuse()
+
+
+def test_context_lines_show_no_secret_in_a_comment_or_of_another_stack(shop: Shop) -> None:
+    head = f"Mappings:\n  M: {{dev: {{b: 5, c: x}}, prod: {{c: {SECRET}}}}}\n  # DB_PASSWORD: otter\n"
+    shop.deploy(queue("DelaySeconds: !FindInMap [M, dev, b]"), head=head)
+    added = function("Environment: {Variables: {PASSWORD: !FindInMap [M, dev, c], TOKEN: !Ref P}}")
+    FILE.write_text("Parameters: {P: {Type: String, Default: heron}}\n" + FILE.read_text() + added)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    output = shop.run().out
+    assert all(text in output for text in ("Default: ***", "prod: {c: ***}", "# DB_PASSWORD: ***"))
+
+
+def test_unread_resource_does_not_look_as_if_it_had_no_edit(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def read(context: Any) -> Any:
+        if context.record.logical_id == "Mail":
+            raise ClientError({"Error": {"Code": "AccessDenied"}}, "GetQueueAttributes")
+        return LiveResource(shop.live["Jobs"])
+
+    shop.deploy(queue("DelaySeconds: 5"), queue("DelaySeconds: 5", name="Mail"))
+    monkeypatch.setattr("driftwarden.scan.resource.run_read", read)
+    result = shop.run()
+    assert (result.status, "Mail (AWS::SQS::Queue) was not fully compared" in result.err) == (1, True)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    assert shop.run("--only", "Jobs", "--only", "Mail").status == 1
+    assert json.loads(shop.run("--json").out)["notCompared"] == ["Mail"]
+    assert "not fully compared (see `drift`): Mail." in shop.run().out
+
+
+def test_read_only_file_is_not_replaced(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: 5"))
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    FILE.chmod(0o444)
+    assert "is read-only" in shop.run("--write").err
+    assert "DelaySeconds: 5" in FILE.read_text()
+
+
 def test_ids_become_references_unless_that_is_circular(shop: Shop) -> None:
     shop.deploy(function("Role: r"), queue(name="Dead"), queue("Tags: [{Key: a, Value: !Ref Worker}]"))
     variables = {"DEAD": ARN, "JOBS": ARN.replace("dead", "jobs"), "TEXT": "${a}-us-east-1"}
@@ -219,7 +309,7 @@ def test_ids_become_references_unless_that_is_circular(shop: Shop) -> None:
 def test_literal_in_place_of_a_reference_is_pointed_out(shop: Shop) -> None:
     shop.deploy(function("Description: !Ref Jobs"), queue())
     shop.edit("Worker", {"Description": "other"})
-    assert "A literal replaces the Ref at Worker.Properties.Description." in shop.run().out
+    assert "A literal replaces Jobs at Worker.Properties.Description." in shop.run().out
 
 
 def test_literal_id_is_pointed_out(shop: Shop) -> None:
@@ -422,6 +512,15 @@ def test_sam_values_are_set_on_the_owner(shop: Shop) -> None:
         *("+Timeout: 60", "+Environment:", "+Variables:", "+A: z", "+Tracing: Active"),
         *("-Schedule: rate(1 day)", '+Schedule: "rate(2 days)"', "+Policies:", f"+- {POLICY}"),
     }
+
+
+@needs_sam
+def test_sam_role_belongs_to_its_function_despite_a_similar_name(shop: Shop) -> None:
+    worker = function("CodeUri: src", kind="Serverless")
+    shop.deploy(worker, worker.replace("Worker", "WorkerR"), head=SAM)
+    attached = shop.live["WorkerRole"]["ManagedPolicyArns"]
+    shop.edit("WorkerRole", {"ManagedPolicyArns": [*attached, POLICY]})
+    assert shop.keep() == ["+Policies:", f"+- {POLICY}"]
 
 
 @needs_sam

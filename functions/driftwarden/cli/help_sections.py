@@ -10,9 +10,9 @@ from typing import Final
 import click
 
 COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "Find drift": ("drift", "predeploy", "keep"),
+    "Find drift": ("drift", "predeploy"),
     "Investigate": ("status", "explain", "history"),
-    "Respond": ("revert", "accept", "ignore", "scan"),
+    "Respond": ("revert", "keep", "accept", "ignore", "scan"),
     "Operate a deployment": ("init", "doctor", "rules"),
     "Reference and tools": ("permissions", "completion"),
 }

@@ -18,7 +18,7 @@ from driftwarden.core.unknown_values import UNKNOWN_PATTERN, UNKNOWN_PREFIX, for
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.state.template.evaluator import Evaluator, is_function, list_variables
 from driftwarden.state.template.functions import to_text
-from driftwarden.state.template.parser import Template
+from driftwarden.state.template.parser import Template, has_no_echo
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons
 
 NEW_VALUE: Final = format_unknown("set by the deploy")
@@ -115,7 +115,7 @@ def _iter_inputs(evaluator: Evaluator, node: Any, conditions: set[str]) -> Itera
 def register_no_echo(template: Template | None, values: Mapping[str, Any], redactor: Redactor) -> None:
     """Add the default and the given value of each NoEcho parameter to the redactor."""
     for name, declaration in template.parameters.items() if template else ():
-        if str(declaration.get("NoEcho")).lower() == "true":
+        if has_no_echo(declaration):
             for value in (declaration.get("Default"), values.get(name)):
                 if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
                     redactor.add_no_echo(str(value))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections.abc import Callable, Mapping
 from functools import reduce
@@ -14,14 +15,20 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
+from driftwarden.keep.eligibility import build_secret_refusal
+from driftwarden.keep.references import list_inputs
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import Edit, TemplateText
 from driftwarden.keep.values import normalize, pair_elements
+from driftwarden.secrets import MASK
+from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
+from driftwarden.state.template.parser import has_no_echo
 
 _NO_VALUE: Final = {"Ref": "AWS::NoValue"}
 _CONSTRAINTS: Final[Mapping[str, Callable[[str, Any], object]]] = {
+    "Type": lambda text, kind: "Number" not in kind or math.isfinite(float(text)),
     "AllowedValues": lambda text, allowed: text in normalize(allowed),
     "AllowedPattern": lambda text, pattern: re.fullmatch(pattern, text),
     "MinLength": lambda text, limit: len(text) >= int(limit),
@@ -36,7 +43,7 @@ class ExpressionEditor:
 
     Args:
         draft: The file.
-        build: Converts a new value to the expression that is written.
+        build: Converts a new value and the expression that it replaces to the expression that is written.
 
     Attributes:
         edits: In the order in which they must be applied.
@@ -44,7 +51,7 @@ class ExpressionEditor:
         notes: What the user should know about the edits.
     """
 
-    def __init__(self, draft: Draft, build: Callable[[Any], Any] = lambda value: value) -> None:
+    def __init__(self, draft: Draft, build: Callable[[Any, Any], Any] = lambda value, _: value) -> None:
         self._draft, self._build = draft, build
         self.edits: list[Edit] = []
         self.parameters: dict[str, str] = {}
@@ -61,8 +68,8 @@ class ExpressionEditor:
         match expression:
             case {"Fn::If": [str(condition), _, _]}:
                 self._change_branch(path, expression["Fn::If"], condition, old, new)
-            case _ if new is ABSENT:
-                self.edits.append(Edit(path, ABSENT))
+            case _ if new is ABSENT or (new == [] and isinstance(expression, list)):
+                self._remove(path, expression, old, new)
             case _ if isinstance(new, list) and (isinstance(old, Mapping) or old in new):
                 self._wrap(path, expression, old, new)
             case _ if is_function(expression) and old is not ABSENT:
@@ -70,10 +77,19 @@ class ExpressionEditor:
             case Mapping() if isinstance(old, Mapping) and isinstance(new, Mapping):
                 for key in {**new, **old}:  # Additions come first, so that the map is never empty.
                     self.change((*path, key), *(get_value(side, (key,)) for side in (expression, old, new)))
-            case list() if isinstance(old, list) and isinstance(new, list) and new:
+            case list() if isinstance(old, list) and isinstance(new, list):
                 self._change_list(path, expression, old, new)
             case _:
                 self._replace(path, expression, old, new)
+
+    def _remove(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
+        if is_function(expression) or "Fn::If" not in list_inputs(expression):
+            self.edits.append(Edit(path, new))
+        elif isinstance(expression, list):
+            self._change_list(path, expression, old, [])
+        else:
+            self.change(path, expression, old, {})
 
     def _wrap(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
         """Turn a single value, such as a policy's only statement, into a list."""
@@ -84,6 +100,10 @@ class ExpressionEditor:
             self.edits.append(Edit(path, [expression if v == old else self._to_expression(v) for v in new]))
 
     def _replace(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        if is_hidden(old):
+            raise Refusal(
+                "The value comes from a dynamic reference", "Change it in the service that stores it"
+            )
         if is_json(expression) and isinstance(new, Mapping | list):
             new = self._change_document(expression, new)
         elif any(map(is_function, iter_nodes(expression))) and old is not ABSENT and new != []:
@@ -94,10 +114,10 @@ class ExpressionEditor:
             new = self._to_expression(new)
         self.edits.append(Edit(path, new))
 
-    def _to_expression(self, value: Any) -> Any:
+    def _to_expression(self, value: Any, replaced: Any = None) -> Any:
         if is_hidden(value):
             raise Refusal("The new value would contain a secret, a dynamic reference or an unknown value")
-        return self._build(value)
+        return self._build(value, replaced)
 
     def _change_branch(self, path: Path, arguments: list[Any], condition: str, old: Any, new: Any) -> None:
         is_true = self._draft.evaluator.evaluate_condition(condition)
@@ -113,6 +133,8 @@ class ExpressionEditor:
         match expression:
             case {"Ref": str(name)} if name in self._draft.source.parameters:
                 return self._change_parameter(name, new)
+            case {"Fn::Sub": str(text)} if text in (f"${{{name}}}" for name in self._draft.source.parameters):
+                return self._change_parameter(text[2:-1], new)
             case {"Fn::FindInMap": [_, _, _]}:
                 entry = (
                     "Mappings",
@@ -120,6 +142,7 @@ class ExpressionEditor:
                 )
                 if (value := get_value(self._draft.source.document, entry)) is ABSENT:
                     raise Refusal("The value comes from a mapping entry that cannot be determined")
+                _check_name(entry[-1], new)
                 editor = ExpressionEditor(self._draft)  # A mapping cannot contain references.
                 editor.change(entry, value, old, new)
                 return self.edits.extend(editor.edits)
@@ -130,15 +153,20 @@ class ExpressionEditor:
         )
         if is_document or "Fn::Base64" in expression:
             raise Refusal(f"The value is a document that {next(iter(expression))} builds")
-        self.edits.append(Edit(path, written := self._to_expression(new)))
-        if not is_function(written):
-            self.notes.append(f"A literal replaces the {next(iter(expression))} at {format_path(path[1:])}.")
+        self.edits.append(Edit(path, written := self._to_expression(new, expression)))
+        if lost := [name for name in list_inputs(expression) if name not in list_inputs(written)]:
+            self.notes.append(f"A literal replaces {', '.join(lost)} at {format_path(path[1:])}.")
         return None
 
     def _change_parameter(self, name: str, new: Any) -> None:
         declaration = self._draft.source.parameters[name]
         if "SSM::Parameter::Value" in declaration["Type"]:
             raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
+        if has_no_echo(declaration):
+            raise Refusal(
+                f"The parameter {name} has NoEcho", "Pass the live value to the deployment yourself"
+            )
+        _check_name(name, new)
         texts = normalize(new) if isinstance(new, list) else [new if isinstance(new, str) else normalize(new)]
         for keyword, test in _CONSTRAINTS.items():
             try:
@@ -184,3 +212,9 @@ class ExpressionEditor:
         editor.change((), document, document, new)
         is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
         return editor.apply(text) if is_editable else json.dumps(new)
+
+
+def _check_name(name: str, value: Any) -> None:
+    """Refuse a credential that only the name of its parameter or mapping entry reveals."""
+    if mask_credentials(value, (name,), "", lambda _: MASK) != value:
+        raise build_secret_refusal()

@@ -7,7 +7,7 @@ checks of this module.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -29,6 +29,7 @@ from driftwarden.keep.expressions import ExpressionEditor
 from driftwarden.keep.references import ReferenceBuilder
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.sam import SamSource, is_sam
+from driftwarden.keep.text import Edit
 from driftwarden.keep.values import ValuePlanner, normalize
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import get_schema
@@ -38,6 +39,7 @@ from driftwarden.state.template.parser import TemplateError
 from driftwarden.state.template.unknowns import fill_unknowns
 
 _MAX_NAMES: Final = 5
+_SHARED_SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Rules")
 _INDEX_NOTE: Final = (
     "An ordinary update of {name} can fail, because the index exists. Use a drift-aware change set."
 )
@@ -136,7 +138,9 @@ class Patcher:
             if editor.parameters and self._scanner.state.ref.root != self._scanner.state.ref:
                 reason = f"The parent stack passes the parameter {', '.join(editor.parameters)}"
                 raise Refusal(reason, "Change it in the parent's template")
-            draft = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
+            patched = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
+            _check_anchors(draft, patched, editor.edits)
+            draft = patched
             notes += editor.notes
         edited = []
         for name, group in groups.items():
@@ -159,8 +163,7 @@ class Patcher:
             source = SamSource(draft.source, name, record.resource_type, draft.evaluator.evaluate)
             path, old, target = source.path, source.own, source.convert(old, target)
         expression = get_value(draft.source.document, path)
-        is_emptied = old and not target and isinstance(expression, Mapping) and len(expression) == len(old)
-        editor.change(path, expression, old, ABSENT if is_emptied else target)
+        editor.change(path, expression, old, ABSENT if old and not target else target)
         editor.notes += references.notes
         return editor
 
@@ -243,6 +246,17 @@ def _check_direct(record: ResourceState, item: Candidate) -> None:
         raise Refusal(f"The file defines the value through {source}", "Edit that property or its document")
 
 
+def _check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
+    """Refuse if an anchor also changes what only other stacks read, such as another mapping entry."""
+    # Adding or removing an element moves the others.
+    shifts = [edit for edit in edits if edit.mode == "insert" or edit.value is ABSENT]
+    edited = [e.path[:-1] if e in shifts and isinstance(e.path[-1], int) else e.path for e in edits]
+    old, new = ({*iter_leaves(draft.source.document)} for draft in (before, after))
+    changed = sorted({path for path, _ in old ^ new if not overlaps(path, edited)}, key=str)
+    if others := [path for path in changed if path[0] in _SHARED_SECTIONS or "Fn::If" in path]:
+        raise _build_sharing_refusal(others)
+
+
 def _check_update(record: ResourceState, target: Properties, scanner: ResourceScanner) -> Iterator[str]:
     """Refuse a replacement, and yield the warnings about the update."""
     old, new = ({*iter_leaves(normalize(side))} for side in (record.properties, target))
@@ -268,7 +282,9 @@ def _locate(item: Candidate) -> Path:
 
 def _format_paths(paths: Sequence[Path]) -> str:
     names = (
-        f"{path[1]}:{format_path(path[3:])}" if path[2:3] == ("Properties",) else format_path(path[:2])
+        f"{path[1]}:{format_path(path[3:])}"
+        if path[2:3] == ("Properties",)
+        else format_path(path[:3] if path[0] == "Mappings" else path[:2])
         for path in paths
     )
     return join_names(list(dict.fromkeys(names)), _MAX_NAMES)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
+from driftwarden.core.exit_codes import is_fully_compared
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -26,10 +27,13 @@ from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.patterns import mask_yaml_credentials
 from driftwarden.state.cloudformation.loader import StackLoader
-from driftwarden.state.template.parser import parse_template
+from driftwarden.state.template.evaluator import list_variables
+from driftwarden.state.template.parser import Template, has_no_echo, parse_template
 
 _MAX_NAMES: Final = 10
+_PARAMETER_VALUES: Final = (("Default",), ("AllowedValues",))
 
 
 class Status(StrEnum):
@@ -61,6 +65,7 @@ class KeepReport:
     text: str | None = field(default=None, repr=False)
     parameters: Mapping[str, str] = field(default_factory=dict)
     notes: Sequence[str] = ()
+    not_compared: Sequence[str] = ()
 
 
 def is_generated(scan: StackScanDetails) -> bool:
@@ -189,7 +194,7 @@ def _iter_notes(
     if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
         yield f"The deploy may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}."
     has_foreign = len(items) < len(scan.report.findings)
-    if not (left_out or has_foreign or any(item.cause or item.reason for item in scan.report.resources)):
+    if not (left_out or has_foreign) and all(map(is_fully_compared, scan.report.resources)):
         yield (
             "No edit was left out, so a change set with `--deployment-mode REVERT_DRIFT` can clear the drift "
             "without modifying the resources. Review it first."
@@ -207,27 +212,34 @@ def format_diff(name: str, before: str, after: str, redactor: Redactor) -> str:
 
 
 def _mask_template(text: str, redactor: Redactor) -> str:
-    template = parse_template(text)
+    def mask_line(line: str) -> str:
+        code, mark, comment = redactor.redact_text(line.removesuffix("\r")).partition("#")
+        # The line break makes the comment count as YAML, not as prose.
+        masked = code + mark + mask_yaml_credentials(f"{comment}\n")[:-1]
+        # Tabs and line ends stay, so that `patch` can apply the diff.
+        return "\t".join(map(escape_controls, masked.split("\t"))) + ("\r" if line.endswith("\r") else "")
+
+    paths = _list_secret_paths(parse_template(text), redactor)
+    return "\n".join(map(mask_line, TemplateText(text).mask(paths, MASK).split("\n")))
+
+
+def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
+    """Return the secret scalars, including the defaults and mapping entries that supply one in any stack."""
     masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
-
-    def is_secret(path: Path, value: object) -> bool:
-        if {"Ref", "Fn::GetAtt", "Fn::FindInMap"} & {*path} or path[-2:] == ("Fn::If", 0):
-            return False
-        if path[0] == "Parameters" and path[2:3] in (("Default",), ("AllowedValues",)):
-            if str(template.parameters[str(path[1])].get("NoEcho")).lower() == "true":
-                return True
-            own, kind = path[1:2], ""
-        else:
-            own = tuple(step for step in path[3:] if not str(step).startswith("Fn::"))
-            kind = str(get_nested_value(template.document, (*path[:2], "Type")))
+    leaves, paths = list(iter_leaves(template.document)), []
+    sources = {name for name, item in template.parameters.items() if has_no_echo(item)}
+    for path, value in leaves:
+        own = tuple(step for step in path[3:] if step != "Ref" and not str(step).startswith("Fn::"))
+        own = path[1:2] if path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES else own
+        kind = str(get_nested_value(template.document, (*path[:2], "Type")))
         forms = get_nested_value(masked, path), mask_credentials(value, own, kind, lambda _: MASK)
-        return any(form != value for form in forms)
-
-    paths = [path for path, value in iter_leaves(template.document) if is_secret(path, value)]
-    lines = TemplateText(text).mask(paths, MASK).split("\n")
-    # Tabs and line ends stay, so that `patch` can apply the diff.
-    return "\n".join(
-        "\t".join(map(escape_controls, redactor.redact_text(line.removesuffix("\r")).split("\t")))
-        + ("\r" if line.endswith("\r") else "")
-        for line in lines
-    )
+        if any(form != value for form in forms):
+            sources.update((str(value), *list_variables(str(value))))
+            if not ({"Ref", "Fn::GetAtt", "Fn::FindInMap"} & {*path} or path[-2:] == ("Fn::If", 0)):
+                paths.append(path)
+    return paths + [
+        path
+        for path, _ in leaves
+        if (path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES and path[1] in sources)
+        or (path[0] == "Mappings" and {*path[1:2], *path[3:4]} <= sources)
+    ]

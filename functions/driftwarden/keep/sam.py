@@ -108,6 +108,8 @@ class SamSource:
         ]
         if not owners:
             raise Refusal("SAM generates this resource by itself", "Declare the resource in the file")
+        # `OrderRole` belongs to `Order`, even if there is an `OrderR`.
+        owners = [name for name in owners if logical_id in (name, f"{name}Role")] or owners
         self._owner, self._type = max(owners, key=len), resource_type
         self.path: Path = ("Resources", self._owner, "Properties")
         event = ("Events", logical_id.removeprefix(self._owner))

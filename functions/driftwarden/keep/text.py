@@ -56,6 +56,7 @@ class TemplateText:
         self._renderer = Renderer(text)
         self._anchors: dict[str, _Node] = {}
         self._scalars: list[_Node] = []
+        self._open_ends: set[int] = set()  # Of block scalars whose value a line after them would change.
         # YAML rejects JSON's tabs and surrogate pairs. No replacement moves a position.
         readable = re.sub(r"(?i)\\ud", r"\\u0", text.replace("\t", " ")) if self._renderer.is_json else text
         loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
@@ -141,7 +142,7 @@ class TemplateText:
             separator, member = f",\n{margin}", self._renderer.render_flow_member(key, value, margin)
         else:
             separator, member = ", ", self._renderer.render_flow_member(key, value)
-        if index == 0:
+        if index == 0 or (isinstance(key, str) and neighbour.end in self._open_ends):
             return self._splice(neighbour.member_start, neighbour.member_start, member + separator)
         end = neighbour.end if parent.is_flow else self._find_line_end(neighbour.end)
         return self._splice(end, end, separator + member)
@@ -165,7 +166,7 @@ class TemplateText:
             # The first line of a block scalar can end with a comment.
             first = self._find_line_end(node.start) if node.style in ("|", ">") else node.start
             for position in range(max(first, start), min(node.end, end)):
-                removed[position - start] = " "
+                removed[position - start] = "\n"
         line = self._find_line_start(start)
         margin = re.split(r"\S", text[line:], maxsplit=1)[0]
         comments = "".join(
@@ -194,6 +195,9 @@ class TemplateText:
         if isinstance(event, yaml.ScalarEvent):
             node = _Node(start, start + len(self._text[start:end].rstrip()), event.style or "")
             self._scalars.append(node)
+            ending = "" if "-" in self._text[start : self._find_line_end(start)] else "\n"
+            if node.style in ("|", ">") and event.value != event.value.rstrip() + ending:
+                self._open_ends.add(node.end)
         else:
             node = self._read_collection(event)
         if event.tag and event.tag.startswith("!") and (name := event.tag[1:]):

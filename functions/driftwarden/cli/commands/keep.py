@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import shlex
 import shutil
+import stat
 import tempfile
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,8 +23,9 @@ from driftwarden.cli.commands.session import (
 )
 from driftwarden.cli.stack_search import StackSearch
 from driftwarden.core.errors import StateError, UsageError
-from driftwarden.core.exit_codes import get_not_compared_cause
+from driftwarden.core.exit_codes import is_fully_compared, is_incomplete
 from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT
@@ -45,6 +48,7 @@ from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import limit_recursion
 
 _REFUSED: Final = 2
+_MAX_NAMES: Final = 10
 _LABELS: Final = {Status.KEPT: "kept", Status.DECLARED: "already declared", Status.REFUSED: "refused"}
 
 
@@ -71,7 +75,7 @@ def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
     )
     only, _ = apply_selector(parse_selectors(session, ref, options["only"], settings), [state])
     (scan,) = scan_with_details([state], session.clients, settings=settings, redactor=session.redactor)
-    _check_scan(session, scan, only)
+    gaps = _check_scan(session, scan, only)
     lines, diff = {}, ""
     if is_generated(scan) or not isinstance(session.store, CloudFormationSource):
         report, lines = advise_program(scan, only), read_source_lines(file if text is None else file.parent)
@@ -84,20 +88,34 @@ def run_keep(session: CommandSession, options: Mapping[str, Any]) -> int:
             diff = format_diff(str(file), text, report.text, session.redactor)
             if options["write"]:
                 _write_template(file, text, report.text)
+    report = replace(report, not_compared=gaps)
     _print_report(session, report, diff, lines, is_written=bool(report.text and options["write"]))
     return _REFUSED if any(item.status is Status.REFUSED for item in report.results) else 0
 
 
-def _check_scan(session: CommandSession, scan: StackScanDetails, only: ResourceSelector) -> None:
-    """A selection that was not compared must not look as if it had been kept."""
+def _check_scan(session: CommandSession, scan: StackScanDetails, only: ResourceSelector) -> list[str]:
+    """Return the selected resources that were not fully compared.
+
+    Raises:
+        StateError: A gap that the user can clear would look as if there were nothing to keep.
+        UsageError: `--only` selects no finding.
+    """
     report = scan.report
     warn_about_stack(session, report.ref, report.warnings)
-    for resource in report.resources:
-        if get_not_compared_cause(resource) and only.includes(resource.logical_id):
-            session.out.warn(f"{format_resource(resource)} was not fully compared: {resource.reason}")
     warn_unmatched_paths(session, only, [report])
-    if only and not any(only.covers(finding.logical_id, finding.path) for finding in report.findings):
+    found = {item.logical_id for item in report.findings if only.covers(item.logical_id, item.path)}
+    gaps = [
+        item for item in report.resources if only.includes(item.logical_id) and not is_fully_compared(item)
+    ]
+    for resource in (item for item in gaps if item.cause or is_incomplete(item)):
+        reason = resource.reason or next((gap.reason for gap in resource.gaps if gap.fixable), "")
+        message = f"{format_resource(resource)} was not fully compared: {reason}"
+        if is_incomplete(resource) and (not found or (only and resource.logical_id not in found)):
+            raise StateError(message)
+        session.out.warn(message)
+    if only and not found:
         raise UsageError("--only selects no finding. `driftwarden drift` lists them.")
+    return [resource.logical_id for resource in gaps]
 
 
 def _read_template(file: Path) -> str:
@@ -112,6 +130,8 @@ def _write_template(file: Path, before: str, after: str) -> None:
     file = file.resolve()
     if _read_template(file) != before:
         raise UsageError(f"{file} changed during the scan. Run the command again.")
+    if not file.stat().st_mode & stat.S_IWUSR:  # Replacing a file needs no permission to write it.
+        raise UsageError(f"{file} is read-only.")
     with tempfile.TemporaryDirectory(dir=file.parent) as folder:
         patched = Path(folder, file.name)
         patched.write_bytes(after.encode())
@@ -130,6 +150,7 @@ def _print_report(
             "diff": diff,
             "written": is_written,
             "notes": list(report.notes),
+            "notCompared": list(report.not_compared),
         }
         session.out.write_document([dumps(document, indent=True) + b"\n"], None)
         return
@@ -141,6 +162,9 @@ def _print_report(
         summary += ["Pass these parameters when you deploy. A new Default does not change an existing stack."]
         summary += (f"  {shlex.quote(f'{name}={value}')}" for name, value in report.parameters.items())
     summary += report.notes
+    if report.not_compared:
+        names = join_names(list(report.not_compared), _MAX_NAMES)
+        summary += [f"Edits can be missing, because these were not fully compared (see `drift`): {names}."]
     if report.text:
         summary += ["The file was changed." if is_written else "To change the file, add --write."]
     session.out.print_lines(map(StyledLine, summary))

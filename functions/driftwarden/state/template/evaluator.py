@@ -14,7 +14,7 @@ from driftwarden.core.unknown_values import format_unknown, has_unknown
 from driftwarden.state.template.budget import BudgetExceededError, SizeBudget
 from driftwarden.state.template.functions import PURE_FUNCTIONS, require_list, to_text
 from driftwarden.state.template.inputs import StackInputs
-from driftwarden.state.template.parser import Template
+from driftwarden.state.template.parser import Template, has_no_echo
 from driftwarden.state.template.unknowns import (
     CLOUDFORMATION_MASK,
     OPTIONAL,
@@ -154,7 +154,7 @@ class Evaluator:
         declaration = self.template.parameters[name]
         kind = declaration["Type"]
         values = inputs.resolved_parameters if "SSM::Parameter::Value" in kind else inputs.parameters
-        is_no_echo = str(declaration.get("NoEcho")).lower() == "true"
+        is_no_echo = has_no_echo(declaration)
         if is_no_echo or inputs.secret_parameters & {name, "*"} or values.get(name) == CLOUDFORMATION_MASK:
             return SECRET
         if name not in values:

@@ -59,6 +59,11 @@ class Template:
         return has_module or bool(self.document.get("Transform")) or _has_macro_call(self.document)
 
 
+def has_no_echo(parameter: Mapping[str, Any]) -> bool:
+    """Return whether a parameter's declaration sets `NoEcho`."""
+    return str(parameter.get("NoEcho")).lower() == "true"
+
+
 def parse_template(body: str | Mapping[str, Any]) -> Template:
     """Parse a template.
 
