@@ -82,13 +82,13 @@ def create_deployment_resources(
     )
     if config.uses_chat:
         create_chat_topic(scope, common)
-    for key, value, description in (
+    for output, value, description in (
         (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
         (ALARMS_OUTPUT, common.alarms.topic_arn, "SNS topic for alarms about Driftwarden itself."),
     ):
-        cdk.CfnOutput(scope, key, key=key, value=value, description=description)
+        cdk.CfnOutput(scope, output, key=output, value=value, description=description)
     return common
 
 

@@ -43,13 +43,11 @@ def find_retired(text: str) -> list[str]:
 
 
 def iter_messages(source: str) -> Iterator[str]:
-    """Yield the string literals that have several words, without docstrings and regular expressions."""
+    """Return the string literals that have several words, without docstrings and regular expressions."""
     nodes = list(ast.walk(ast.parse(source)))
     docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
-    for node in nodes:
-        is_text = isinstance(node, ast.Constant) and node not in docstrings
-        if is_text and isinstance(text := node.value, str) and " " in text and "(?" not in text:
-            yield text
+    values = (node.value for node in nodes if isinstance(node, ast.Constant) and node not in docstrings)
+    return (text for text in values if isinstance(text, str) and " " in text and "(?" not in text)
 
 
 def iter_texts() -> Iterator[tuple[str, str]]:
