@@ -123,7 +123,7 @@ style: .venv/.stamp
 
 template: .venv/.stamp
 	@echo 'Loading the CDK ...'
-	@$(PY) -m infra.template.build dist/cloudformation
+	@$(PY) -m infra.template.build dist/cloudformation $(DRIFTWARDEN_TARGET)
 
 dist: .venv/.stamp
 	@$(PY) -m scripts.dist

@@ -14,7 +14,7 @@ from cdk_nag import AwsSolutionsChecks
 
 from driftwarden.core.errors import ConfigurationError
 
-from .assets.bundling import LAMBDA_TARGET, LOCAL_TARGET
+from .assets.bundling import TARGETS
 from .config.layout import assign_scanner_stacks
 from .config.models import DeploymentConfig, load_config
 from .stacks.fleets import FleetsStack
@@ -25,7 +25,6 @@ from .stacks.organization import OrganizationStack
 from .stacks.quotas import check_quotas
 from .stacks.scanners import ScannersStack
 
-TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"
 
 

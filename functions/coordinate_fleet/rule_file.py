@@ -35,6 +35,7 @@ def record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRe
         control=open_control_store(clients, environment.control_bucket),
         corrupt_prefix=build_fleet_key(event.name, "replaced/"),
         rate_exclusion=partial(_rate_exclusion, event, environment),
+        deployment=environment.deployment,
         redactor=redactor,
         topic_arn=environment.alerts_topic_arn,
         chat_topic_arn=event.settings.chat_topic_arn,

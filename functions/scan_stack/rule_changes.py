@@ -65,6 +65,7 @@ def _create_announcer(
         bucket=environment.open_bucket(),
         control=control,
         corrupt_prefix=build_corrupt_prefix(stack),
+        deployment=environment.deployment,
         redactor=redactor,
         topic_arn=environment.alerts_topic_arn,
         chat_topic_arn=settings.chat_topic_arn,

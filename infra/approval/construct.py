@@ -99,6 +99,7 @@ class ApprovalWorkflow(Construct):
             iam.ManagedPolicy(self, name, description=f"Driftwarden: {verb} reverts")
             for name, verb in (("RevertRequester", "request"), ("RevertApprover", "approve or reject"))
         )
+        shared.users.allow_finding_deployment((self.requesters, self.approvers))
         self._grant_use(shared.users.viewers)
         self._grant_use(shared.users.responders, approval_iam.build_request_statement(self._arns))
         self._grant_use(self.requesters, approval_iam.build_request_statement(self._arns))

@@ -64,6 +64,7 @@ LOCAL_TARGET = BuildTarget(
     version=f"{sys.version_info.major}.{sys.version_info.minor}",
     architecture="arm64" if platform.machine() in ("arm64", "aarch64") else "x86_64",
 )
+TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 
 
 @jsii.implements(cdk.ILocalBundling)

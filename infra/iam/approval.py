@@ -262,10 +262,9 @@ def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     yield iam.PolicyStatement(
         actions=["s3:ListBucket"],
         resources=[arns.reports],
-        conditions={"StringLike": {"s3:prefix": ["plans/*", "outcomes/*"]}},
+        conditions={"StringLike": {"s3:prefix": ["plans/*", "outcomes/*", "findings/*"]}},
     )
     yield allow_key_use(arns.key, "s3", write=False)
-    yield _allow(["cloudformation:DescribeStacks"], [cdk.Aws.STACK_ID])
     # The history of a `run` execution contains the task token, so users may only describe it.
     yield _allow(
         ["states:DescribeExecution", "states:DescribeStateMachineForExecution"],

@@ -56,8 +56,7 @@ class UserPolicies:
         self._both = (self.viewers, self.responders)
         self._state_locations: set[tuple[str, str]] = set()
         name = cdk.Stack.of(scope).stack_name
-        stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
-        self._allow(self._both, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
+        self.allow_finding_deployment(self._both)
         self._allow_listing()
         self._allow(self._both, ["s3:ListBucket"], [reports])
         self._allow(self._both, ["s3:GetObject"], [f"{reports}/{prefix}*" for prefix in _VIEWED_PREFIXES])
@@ -72,6 +71,12 @@ class UserPolicies:
             ),
         ):
             cdk.CfnOutput(scope, output, key=output, value=policy.managed_policy_arn, description=text)
+
+    def allow_finding_deployment(self, policies: Sequence[iam.ManagedPolicy]) -> None:
+        """Allow describing the deployment's stacks by name, which the CLI tries in each region."""
+        name = cdk.Stack.of(self.viewers).stack_name
+        stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
+        self._allow(policies, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
 
     def allow_state_buckets(self, tables: Iterable[WatchedStack | ScheduledFleet]) -> None:
         """Allow the rules and acceptances of this account's cdkd stacks, but not their state."""

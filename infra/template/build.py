@@ -13,7 +13,7 @@ import aws_cdk as cdk
 import click
 from cdk_nag import AwsSolutionsChecks
 
-from ..assets.bundling import LAMBDA_TARGET, BuildTarget, DependencyBundler, SourceBundler
+from ..assets.bundling import LAMBDA_TARGET, TARGETS, BuildTarget, DependencyBundler, SourceBundler
 from ..stacks.quotas import check_quotas
 from .grants import bind_grants
 from .merge import merge_templates
@@ -83,4 +83,4 @@ def _synthesize(target: BuildTarget, *, revert: bool) -> dict[str, Any]:
 
 
 if __name__ == "__main__":
-    write_template(Path(sys.argv[1]))
+    write_template(Path(sys.argv[1]), TARGETS[sys.argv[2]])

@@ -10,13 +10,16 @@ from unittest.mock import Mock
 
 import boto3
 import pytest
+from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import StateBucketError
+from driftwarden.core.errors import StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.remediation.approval.client import ApprovalClient
 from driftwarden.reports.history.model import SCAN_FAILURE_ID
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.s3 import ReportBucket
 from tests.cloudformation.conftest import QUEUE, REGION, SHOP, Account
 from tests.support.cli import CliResult
 from tests.support.cloudformation import NESTED, FakeCloudFormation, FakeStack
@@ -235,6 +238,31 @@ def test_request_for_a_construct_names_its_stack_and_no_findings(
     assert "no open finding" in account.run("revert", "request", "App/Other", "--reason", "undo").err
 
 
+def test_revert_request_finds_the_region_of_a_stack(
+    account: Account, run_scanner: Callable[[], list[Any]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    account.deploy_queue()
+    run_scanner()
+    clients = Clients()
+    client = Mock(clients=clients, gate_resources=Mock(reports="reports"))
+    client.request.return_value = {"outcome": "alreadyOpen", "planId": "1"}
+    monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
+    monkeypatch.setattr("driftwarden.cli.revert.Clients", lambda **_: Mock(region="sa-east-1"))
+
+    def request(*arguments: str) -> CliResult:
+        return account.run("revert", "request", *arguments, "--reason", "undo")
+
+    request("Shop")
+    request("Unscanned")
+    bucket = ReportBucket(clients, "reports")
+    key = next(bucket.list_objects(HISTORIES))["Key"]
+    bucket.put(key.replace(clients.region, "eu-west-3"), b"{}")
+    assert "Add --stack-region" in request("Shop").err
+    request("Shop", "--stack-region", "eu-west-3")
+    regions = [call.args[0]["region"] for call in client.request.call_args_list]
+    assert regions == [clients.region, "sa-east-1", "eu-west-3"]
+
+
 class TestExplainStoredFinding:
     @pytest.fixture
     def finding(self, account: Account, run_scanner: Callable[[], list[Any]]) -> str:
@@ -242,6 +270,16 @@ class TestExplainStoredFinding:
         account.set_timeout(90)
         run_scanner()
         return str(json.loads(account.run("drift", "Shop", "--format", "jsonl").out)["id"])
+
+    def test_denied_stack_is_explained_with_a_short_note(
+        self, account: Account, finding: str, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        error = StateError("Allow the caller cloudformation:DescribeStacks.")
+        error.__cause__ = ClientError({"Error": {"Code": "AccessDenied"}}, "DescribeStacks")
+        monkeypatch.setattr("driftwarden.cli.commands.explain._scan", Mock(side_effect=error))
+        result = account.run("explain", finding, "--reports-bucket", "reports")
+        assert result.err.endswith("not live values. Your credentials cannot read them.\n")
+        assert "VisibilityTimeout: 30 -> 90" in result.out
 
     def test_other_account_is_explained_from_the_report(
         self, account: Account, finding: str, monkeypatch: pytest.MonkeyPatch

@@ -28,7 +28,7 @@ class Person:
 
     @classmethod
     def create(cls, gate: GateDriver, name: str) -> Person:
-        """Create the user `Viewer` or `Responder`."""
+        """Create the user `Viewer`, `Responder` or `Approver`."""
         iam = gate.emulator.client("iam")
         iam.create_user(UserName=name)
         iam.attach_user_policy(UserName=name, PolicyArn=gate.deployment.outputs[f"{name}PolicyArn"])

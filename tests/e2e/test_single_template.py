@@ -16,7 +16,7 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.e2e import migration
 from tests.e2e.gate import GateDriver
-from tests.e2e.on_call import respond_to_alert
+from tests.e2e.on_call import Person, respond_to_alert
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
@@ -124,8 +124,8 @@ def test_new_stack_is_scanned_and_reverted_and_the_deployment_is_replaced() -> N
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
         (execution,) = (arn for arn in list_running_executions(emulator) if f"-run:{plan_id}" in arn)
-        approval = run("revert", "approve", plan_id, "--reason", "reviewed")
-        assert approval.status == 0, approval.output
+        approve = ("revert", "approve", plan_id, "--reason", "reviewed", "--deployment", STACK)
+        Person.create(gate, "Approver").run(*approve)
         assert gate.wait_for_execution(execution)["status"] == "SUCCEEDED"
         assert (
             sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["All"])["Attributes"]["DelaySeconds"]

@@ -381,6 +381,12 @@ class TestUserPolicies:
         assert ":stateMachine:Driftwarden-decide" in decide_grant
 
     @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
+    def test_users_find_the_deployment_and_stacks_by_name(self, example: SynthesizedApp, policy: str) -> None:
+        policies = example.find_resources("AWS::IAM::ManagedPolicy")
+        (text,) = (json.dumps(p) for key, p in policies.items() if key.startswith(f"Gate{policy}"))
+        assert (":stack/Driftwarden/*" in text, '"findings/*"' in text) == (True, True)
+
+    @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
     def test_users_cannot_access_task_tokens(self, example: SynthesizedApp, policy: str) -> None:
         (actual,) = (
             p

@@ -61,6 +61,7 @@ class RuleChangeAnnouncer:
     corrupt_prefix: str
     history: FindingHistory | None = None
     rate_exclusion: ExclusionRater | None = None
+    deployment: str
     redactor: Redactor
     topic_arn: str
     chat_topic_arn: str | None
@@ -106,7 +107,7 @@ class RuleChangeAnnouncer:
         from driftwarden.notifications.sinks.chat import build_text_message
         from driftwarden.notifications.sinks.sns import publish_alert, publish_to_chat
 
-        alert = build_rules_alert(self.control.ignore_rules_uri, self.control.kind, notices)
+        alert = build_rules_alert(self.control.ignore_rules_uri, self.control.kind, notices, self.deployment)
         sent: Sequence[Notice] = ()
 
         def post_to_chat() -> bool:

@@ -113,6 +113,9 @@ def test_acceptance_is_announced_with_its_terms(
     assert "CRITICAL, not fixed: " in email
     assert not re.search("resolved|no drift|No action", email)
     assert stack.scan() == []
+    assert find_command(email, "status") == ["status", "Shop", "--all"]
+    withdrawal = invoke_cli_without_capsys(*find_command(email, "--withdraw"), *stack.options, "--yes")
+    assert withdrawal.status == 0, withdrawal.output
 
 
 def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedStack) -> None:
@@ -122,6 +125,21 @@ def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedSta
     email = stack.messages[1]["email"]
     assert (alert["kind"], alert["severity"]) == ("accepted", "critical")
     assert 'Ignored by ignore rule 1 (line 1), with no expiry: "being migrated"' in email
+    assert find_command(email, "--withdraw")[0] == "ignore"
+
+
+@pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
+def test_rule_change_prints_the_command_that_shows_its_file(
+    create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = create(monkeypatch)
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    stack.scan()
+    command = find_command(stack.messages[0]["email"], "show")
+    # Without a deployment, the CLI must be told the control bucket.
+    options = stack.options if create is WatchedCloudFormationStack else ()
+    assert IGNORE_GROUP.decode() in invoke_cli_without_capsys(*command, *options).out
 
 
 def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedStack) -> None:

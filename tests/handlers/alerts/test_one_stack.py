@@ -97,7 +97,7 @@ class TestScan:
             shops.edit("Shop1", VisibilityTimeout=value)
             shops.wait(0.01)
             result = invoke("scan", "Shop1")
-            assert (result.status, "The next run of fleet all sends the alert" in result.out) == (
+            assert (result.status, "The next run of fleet all announces the change" in result.out) == (
                 len(rows),
                 True,
             )

@@ -20,6 +20,7 @@ from tests.handlers.alerts.watched_stack import (
     WatchedStack,
 )
 from tests.support.cli import CliResult, invoke_cli_without_capsys
+from tests.support.commands import find_command
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -285,6 +286,12 @@ class TestIgnoreCommand:
         fleet.receive_alerts()
         assert summarize(alerts + fleet.run()) == [("notice", "low", 1)]
         assert list_findings() == {}
+
+    def test_only_a_grouped_tag_offers_a_rule_for_all_stacks(self, fleet: Shops) -> None:
+        self.tag(fleet, *STACKS[:2])
+        assert "2 low" in run(*find_command(fleet.run()[0]["text"], "--all-stacks"), "--yes").out
+        fleet.edit(*STACKS[:2], VisibilityTimeout=5)
+        assert {"--all-stacks" in alert["text"] for alert in fleet.run()} == {False}
 
     def test_narrow_rule_is_added_and_withdrawn_without_other_changes(self, fleet: Shops) -> None:
         fleet.account.objects[FILE] = before = b"# ours\n" + RULE + b"\n# why\n" + exclude("Old")

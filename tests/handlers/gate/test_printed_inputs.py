@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests.handlers.gate.conftest import get_id
-from tests.support.commands import extract_commands, find_input
+from tests.support.commands import extract_commands, find_command, find_input
 from tests.support.step_functions import RUN
 
 
@@ -68,3 +68,4 @@ def test_input_after_a_partial_revert_requests_only_the_rest(gate: Any) -> None:
     gate.verify(plan)
     gate.notify(plan)
     assert find_input(get_last_email(gate)[1], "start it with")["findings"] == [get_id("Returns")]
+    assert find_command(get_last_email(gate)[1], "request")[2:4] == [get_id("Returns"), "--reason"]

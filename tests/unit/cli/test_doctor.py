@@ -323,6 +323,17 @@ def test_lists_unwatched_stacks_of_both_sources(run: CliRunner) -> None:
     assert expected in run("doctor").out
 
 
+def test_excluded_stack_is_no_warning(run: CliRunner) -> None:
+    deploy()
+    put_state("Preview", {})
+    target = FleetScanTarget(name="all", arn="machine", interval_minutes=60)
+    create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
+    member = FleetMember(account=ACCOUNT, region=REGION, stack="Preview", role_arn="", state_prefix="cdkd")
+    inventory = StackInventory(fleet="all", members=[], excluded=[member])
+    ReportBucket(Clients(), "reports").put("fleets/all/inventory.json", inventory.to_json_bytes())
+    assert "OK    stacks not watched" in run("doctor").out
+
+
 @pytest.mark.parametrize("problem", ["", "CloudTrail lookup failed"])
 def test_fleet_stack_is_expected_daily_and_unreadable_history_is_named(run: CliRunner, problem: str) -> None:
     deploy()

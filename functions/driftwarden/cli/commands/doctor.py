@@ -154,11 +154,11 @@ def _check_state_bucket(
 def _check_unwatched(
     deployment: Deployment, scanners: Sequence[StackScanTarget], fleets: Sequence[FleetScanTarget]
 ) -> Iterator[Check]:
-    """List this account's stacks that nothing scans, except for the deployment's own."""
+    """List this account's stacks that nothing scans, except for its own and the excluded ones."""
     clients = deployment.clients
     stacks = [scanner.stack_id for scanner in scanners]
     for inventory in filter(None, (fleet.load_inventory(deployment.reports) for fleet in fleets)):
-        stacks += (member.stack_id for member in inventory.members)
+        stacks += (member.stack_id for member in (*inventory.members, *inventory.excluded))
     watched = {stack.ref for stack in stacks if stack.account == clients.account_id}
     watched |= {
         StackRef(stack.name, clients.region, SourceKind.CLOUDFORMATION) for stack in deployment.stacks
@@ -180,7 +180,7 @@ def _check_unwatched(
         fix = deployment.main.installation.advise("list them or add them to a fleet", _TEMPLATE_SCOPE_FIX)
         yield Check("warn", _UNWATCHED, f"{', '.join(names)}.", f"To detect their drift, {fix}.")
     else:
-        yield Check("ok", _UNWATCHED, f"None in {', '.join(regions)}.")
+        yield Check("ok", _UNWATCHED, f"None in {', '.join(regions)}, apart from any that are excluded.")
 
 
 def _check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Check]:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.cli.commands import inspect
 from driftwarden.cli.commands.explain_stack import explain_stack
 from driftwarden.cli.commands.scanner_data import add_snapshots, find_reports_bucket
@@ -81,7 +82,10 @@ def run_explain(session: CommandSession, options: Mapping[str, Any]) -> int:
     except DriftwardenError as error:
         if session.out.json or not (stored.logical_id and stored.report):
             raise
-        session.out.warn(f"showing the scan of {stored.report.finished_at}, not live values. {error}")
+        # The viewer and responder policies read no stack, so a denial is expected and needs no fix.
+        is_denied = get_error_code(error.__cause__) in ACCESS_DENIED_CODES
+        reason = "Your credentials cannot read them." if is_denied else error
+        session.out.warn(f"showing the scan of {stored.report.finished_at}, not live values. {reason}")
         details = _build_from_report(session, stored.report, stored.logical_id)
     commands = _build_commands(details.report, stack, stored.report, options["deployment"])
     details = replace(details, finding_id=name, history=stored.history)

@@ -38,22 +38,29 @@ def build_selection(
     if has_ids:
         return {"findings": names}
     account, name = names[0].split("/", 1) if re.match(r"\d{12}/", names[0]) else ("", names[0])
-    if not is_construct_path(name):
-        return (
-            {"stack": name, "region": options["default_region"]}
-            | selection
-            | ({"account": account} if account else {})
-        )
     bucket = ReportBucket(client.clients, client.gate_resources.reports)
     stacks = [
         stack
-        for stack in bucket.list_stacks(HISTORIES)
+        for stack in (bucket.list_stacks(HISTORIES) if is_construct_path(name) or not region else ())
         if options["source"] in (None, stack.source)
         and account in ("", stack.account)
         and region in (None, stack.region)
     ]
+    if not is_construct_path(name):
+        region = _find_region(stacks, name, options["default_region"])
+        return {"stack": name, "region": region} | selection | ({"account": account} if account else {})
     stack = _find_stack(bucket, stacks, name)
     return build_stack_fields(stack) | {"constructPath": name, "removals": removals}
+
+
+def _find_region(stacks: Sequence[StackId], name: str, default: str) -> str:
+    """Return the caller's region, unless the scanners know the stack only elsewhere."""
+    regions = sorted({stack.region for stack in stacks if stack.name == name})
+    if not regions or default in regions:
+        return default
+    if len(regions) > 1:
+        raise UsageError(f"{name} is in several regions. Add --stack-region with one: {', '.join(regions)}.")
+    return regions[0]
 
 
 def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> StackId:

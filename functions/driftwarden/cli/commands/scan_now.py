@@ -120,7 +120,7 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
         ) from error
     alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
     if fleet and find_unsent_changes(load_history(deployment.reports, report.stack_id).history).is_alert_due:
-        alert = f"The next run of fleet {fleet} sends the alert."
+        alert = f"The next run of fleet {fleet} announces the change."
     message = " ".join([alert, *body["problems"]])
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
 

@@ -218,10 +218,14 @@ def _list_steps(first: Update, context: FleetContext) -> list[str]:
     command, (account, _) = partial(format_cli_command, context.deployment), context.location
     finding = first.finding if first.cause.kind == "drift" else None
     tool = finding and find_managing_tool(first.history.stack_id.ref)
+    finding_id = first.history.get_id(finding) if finding else ""
+    is_tag = finding and finding.level is SeverityLevel.LOW and finding.path.startswith("Tags.")
+    ignore = command("ignore", finding_id, "--all-stacks", "--reason", "added by another tool")
     return [
         *([f"For a stack managed by {tool.name}: {tool.advice}."] if tool else []),
         f"All open findings: {command('status')}",
-        *([f"Details of one: {command('explain', first.history.get_id(finding))}"] if finding else []),
+        *([f"Details of one: {command('explain', finding_id)}"] if finding else []),
+        *([f"Ignore this tag everywhere: {ignore}"] if is_tag else []),
         f"Run these in account {account}.",
     ]
 

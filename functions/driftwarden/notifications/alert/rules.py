@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
@@ -12,17 +13,18 @@ from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, for
 from driftwarden.reports.document import Notice
 
 
-def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -> Alert:
+def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice], deployment: str) -> Alert:
     """Build one alert with the redacted `notices` about the file at `uri`, the most severe first."""
     ranked = sorted(notices, key=lambda notice: notice.severity.rank)
     level = ranked[0].severity.value
     headline = "rules changed" if any(n.kind == "rulesChanged" for n in ranked) else "its record was replaced"
     advice = "A new rule has the severity of the worst finding that it could hide."
     if any(notice.message.startswith(INVALID_FILE) for notice in ranked):
-        headline, advice = (
-            "the stored file is invalid",
-            "Fix it with `driftwarden rules show` and `rules store`.",
-        )
+        headline, advice = "the stored file is invalid", "Correct the file, and store it with `rules store`."
+    options: tuple[str, ...] = ()
+    if source is SourceKind.CDKD:
+        bucket, *prefix, _, _ = uri.removeprefix("s3://").split("/")
+        options = ("--source", "cdkd", "--state-bucket", bucket, "--state-prefix", "/".join(prefix))
     attributes = {"kind": "notice", "severity": level, "change": "new", "source": source.value}
     fields = {"schemaVersion": 1, **attributes, "repeat": False, "headline": headline, "ignoreFile": uri}
 
@@ -39,6 +41,7 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice]) -
             "",
             advice,
             "If you did not expect this change, check who may write to the bucket.",
+            f"Show the file: {format_cli_command(deployment, 'rules', 'show', *options)}",
         ]
         return Alert(
             subject=format_subject(level, "notice", "rule file", headline),

@@ -210,7 +210,13 @@ class AlertSummary:
             return [NextStep("Details", commands.format_stack_command("explain"))]
         if self.kind == "resolved" and not self.changes.suppressed:
             return [NextStep("No action is needed")]
-        return [NextStep("Status", format_cli_command(commands.deployment, "status", self.document.stack))]
+        status = ("status", self.document.stack, *(["--all"] if self.changes.suppressed else []))
+        steps = [NextStep("Status", format_cli_command(commands.deployment, *status))]
+        if finding := min(self.changes.accepted, key=lambda item: item.level.rank, default=None):
+            verb = "accept" if finding.state is FindingState.ACCEPTED else "ignore"
+            arguments = (verb, finding.get_id(self.document.stack_id), "--withdraw", *commands.options)
+            steps.append(NextStep("Withdraw", format_cli_command(commands.deployment, *arguments)))
+        return steps
 
     def _iter_failure_steps(self, commands: StackCommands) -> Iterator[NextStep]:
         document = self.document

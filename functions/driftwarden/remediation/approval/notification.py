@@ -279,8 +279,12 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
     elif outcome.verification:
         scope = {"findings": [e.id for e in outcome.verification.still_drifted if e.id in scope["findings"]]}
     execution_input = {**scope, "reason": outcome.reason or "retry"}
-    console = build_state_machine_url(links.revert)
-    return None if scope.get("findings") == [] else {"console": console, "input": execution_input}
+    again = {"console": build_state_machine_url(links.revert), "input": execution_input}
+    if ids := scope.get("findings"):
+        again["command"] = format_cli_command(
+            links.deployment, "revert", "request", *ids, "--reason", "retry"
+        )
+    return None if ids == [] else again
 
 
 def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:

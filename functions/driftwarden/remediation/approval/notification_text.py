@@ -260,7 +260,9 @@ def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
     if payload["kind"] in ("partiallyReverted", "failed"):
         yield "Fix the problems above, then request a new revert."
     if again := payload["again"]:
-        yield f"To request it again, open {again['console']}"
+        if "command" in again:
+            yield f"Request it again: {again['command']}"
+        yield f"To request it again in the console, open {again['console']}"
         yield f"and start it with: {json.dumps(again['input'])}"
     yield f"Audit record: {payload['outcome']['console']}"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.exit_codes import INCOMPLETE
-from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.history.model import LastScan
@@ -32,7 +32,8 @@ def summarize_scan(report: ScanReport) -> LastScan:
         resources=None if report.error else report.summary.resources,
         checked=None if report.error else report.summary.checked,
         problem=f"{report.error.error_class}: {report.error.message}" if report.error else "",
-        gaps=[shorten(gap, _MAX_GAP_LENGTH) for gap in gaps[:_MAX_GAPS]],
+        # A gap ends with its fix.
+        gaps=[shorten_middle(gap, _MAX_GAP_LENGTH) for gap in gaps[:_MAX_GAPS]],
         gap_count=len(gaps),
         report_key=page_key if has_page else build_latest_key(report.stack_id),
         scanner=report.scanner,
