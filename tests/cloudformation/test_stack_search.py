@@ -292,7 +292,7 @@ class TestExplainStoredFinding:
             "VisibilityTimeout: 30 -> 90",
             "console: ",
             "[[ignore]]",
-            "--accept",
+            "driftwarden accept",
         ):
             assert text in result.out
 
