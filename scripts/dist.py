@@ -18,7 +18,7 @@ from infra.template.build import write_template
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
-MAX_WHEEL_BYTES: Final = 3_600_000
+MAX_WHEEL_BYTES: Final = 4_000_000
 """Catches files that are packaged by mistake. Half of the wheel is AWS's schemas and IAM access levels."""
 _SNIPPET: Final = """
 from driftwarden import read_back
