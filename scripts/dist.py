@@ -102,7 +102,9 @@ def check_lowest_versions(wheel: Path) -> None:
     with tempfile.TemporaryDirectory() as scratch:
         python = Path(scratch, "venv", "bin", "python")
         run(sys.executable, ROOT / "scripts" / "make_venv.py", python.parents[1])
-        run(uv, "pip", "install", "--python", python, "--resolution=lowest-direct", wheel, *requirements)
+        # The oldest versions may predate this Python, and then have no wheel for it.
+        lowest = ("--resolution=lowest-direct", "--only-binary=:all:")
+        run(uv, "pip", "install", "--python", python, *lowest, wheel, *requirements)
         for program in (_CORE, _FUNCTIONS, _APP):
             run_program(python, program, scratch)
 
