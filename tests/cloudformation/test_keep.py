@@ -533,6 +533,24 @@ def test_sam_policy_template_is_refused(shop: Shop) -> None:
     assert "SAM policy template" in shop.refuse()
 
 
+@needs_sam
+def test_edit_that_would_move_a_sam_alias_is_refused(shop: Shop) -> None:
+    worker = function("CodeUri: src/", "AutoPublishAlias: live", "MemorySize: 128", kind="Serverless")
+    shop.deploy(worker, head=SAM)
+    shop.edit("Worker", {"MemorySize": 256})
+    assert "Worker has AutoPublishAlias, so a deploy would move its alias" in shop.refuse()
+
+
+@pytest.mark.parametrize("name", ["Wait", "AWS::Region"])
+def test_parameter_that_a_rule_names_gets_a_note(shop: Shop, name: str) -> None:
+    rules = f"Rules:\n  Short:\n    Assertions:\n      - Assert: !Equals [!Ref '{name}', '5']\n"
+    shop.deploy(queue("DelaySeconds: !Ref Wait"), head=WAIT + rules)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    result = shop.run()
+    assert "Wait=9" in result.out + result.err
+    assert ("Rules allow the new value" in result.out + result.err) == (name == "Wait")
+
+
 def test_missing_translator_names_the_extra(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     shop.deploy(queue())
     FILE.write_text(SAM + FILE.read_text())

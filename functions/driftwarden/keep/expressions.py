@@ -12,7 +12,7 @@ from typing import Any, Final
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path
-from driftwarden.core.property_paths import get_value, iter_nodes
+from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.eligibility import build_secret_refusal
@@ -179,6 +179,8 @@ class ExpressionEditor:
                 raise Refusal(
                     f"The {keyword} of the parameter {name} does not allow the value", "Widen it first"
                 )
+        if name in iter_strings(self._draft.source.document.get("Rules")):
+            self.notes.append(f"Check that the template's Rules allow the new value of the parameter {name}.")
         self.parameters[name] = ",".join(map(str, texts))
 
     def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:

@@ -216,6 +216,11 @@ class Patcher:
         """Refuse if anything else changes, except for what SAM derives from `Tags` and `Tracing`."""
         changed = [path for path in self.draft.list_changes(draft) if not overlaps(path, edited)]
         generated = [name for name in draft.template.resources if name not in draft.source.resources]
+        added = [name for name in generated if name not in self.draft.template.resources]
+        for _, owner, *_ in edited:
+            if any(name.startswith(f"{owner}Version") for name in added):
+                reason = f"{owner} has AutoPublishAlias, so a deploy would move its alias to a new version"
+                raise Refusal(reason, "If the alias should get this value too, edit the file by hand")
         derived = [
             ("Resources", name, "Properties", effect)
             for name in generated
