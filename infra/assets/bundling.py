@@ -179,16 +179,9 @@ def finalize_bundle(folder: Path, target: BuildTarget, *, runtime_path: str) -> 
 
 
 def _compile(folder: Path, target: BuildTarget, runtime_path: str) -> None:
-    """Precompile unchecked bytecode, which halves cold start time.
-
-    Without an interpreter of the target version, print a warning and skip this step.
-    """
+    """Precompile unchecked bytecode, which halves cold start time, if the target's interpreter exists."""
     python = _find_interpreter(target)
     if not python:
-        sys.stderr.write(
-            f"No Python {target.version} to compile with, neither on PATH nor through uv: the bundle works, "
-            f"but a cold start takes twice as long. Install python{target.version}, then deploy again.\n"
-        )
         return
     command = [python, "-m", "compileall", "-q", "--invalidation-mode=unchecked-hash"]
     command += ["-s", str(folder), "-p", runtime_path, str(folder)]
@@ -197,10 +190,17 @@ def _compile(folder: Path, target: BuildTarget, runtime_path: str) -> None:
 
 @cache
 def _find_interpreter(target: BuildTarget) -> str:
-    """Return the path of a matching interpreter (current, on PATH or from uv), or an empty string."""
+    """Return the path of a matching interpreter (current, on PATH or from uv), or warn once and return ""."""
     if target.version == LOCAL_TARGET.version:
         return sys.executable
-    return _check_interpreter(shutil.which(f"python{target.version}")) or _install_interpreter(target.version)
+    on_path = _check_interpreter(shutil.which(f"python{target.version}"))
+    if python := on_path or _install_interpreter(target.version):
+        return python
+    sys.stderr.write(
+        f"No Python {target.version} to compile with, neither on PATH nor through uv: the bundle works, "
+        f"but a cold start takes twice as long. Install python{target.version}, then deploy again.\n"
+    )
+    return ""
 
 
 def _check_interpreter(python: str | None) -> str:

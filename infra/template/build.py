@@ -82,5 +82,10 @@ def _synthesize(target: BuildTarget, *, revert: bool) -> dict[str, Any]:
     return template
 
 
+def main(folder: str, target: str) -> None:
+    """Write the template for a target, `lambda` or `local`."""
+    write_template(Path(folder), TARGETS[target])
+
+
 if __name__ == "__main__":
-    write_template(Path(sys.argv[1]), TARGETS[sys.argv[2]])
+    main(*sys.argv[1:])

@@ -94,6 +94,12 @@ def test_bytecode_uses_unchecked_hashes(bundle: Path) -> None:
     assert not any(str(bundle).encode() in path.read_bytes() for path in compiled)
 
 
+def test_missing_interpreter_is_reported_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for _ in range(2):
+        finalize_bundle(tmp_path, BuildTarget(version="3.98", architecture="arm64"), runtime_path="/opt")
+    assert capsys.readouterr().err.count("No Python 3.98") == 1
+
+
 def test_installer_metadata_is_removed(bundle: Path) -> None:
     assert {path.name for path in bundle.glob("python/*.dist-info/*")} == {"METADATA", "WHEEL"}
 

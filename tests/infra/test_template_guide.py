@@ -8,10 +8,13 @@ import shutil
 import subprocess
 from pathlib import Path
 from typing import Final
+from unittest.mock import Mock
 
 import pytest
 
 from driftwarden.core.deployment_outputs import CHAT_OUTPUT
+from infra.assets.bundling import LOCAL_TARGET
+from infra.template import build
 from infra.template.grants import CODE_BUCKET_PREFIX
 from tests.support.guides import read_shell_blocks
 
@@ -54,6 +57,14 @@ def test_commands_stop_at_the_first_error(tmp_path: Path, shell: str, block: str
     assert calls[-1].startswith("aws cloudformation deploy ")
     for number in range(1, len(calls)):
         assert len(paste(block, tmp_path, shell, failing_call=number)) == number
+
+
+def test_make_template_builds_for_the_chosen_target(monkeypatch: pytest.MonkeyPatch) -> None:
+    makefile = (Path(__file__).parents[2] / "Makefile").read_text()
+    (arguments,) = re.findall(r"-m infra\.template\.build (.*)", makefile)
+    monkeypatch.setattr(build, "write_template", write := Mock())
+    build.main(*arguments.replace("$(DRIFTWARDEN_TARGET)", "local").split())
+    write.assert_called_once_with(Path("dist/cloudformation"), LOCAL_TARGET)
 
 
 def test_code_bucket_has_a_random_name_that_the_scanner_may_read(tmp_path: Path) -> None:
