@@ -119,6 +119,13 @@ def test_overlapping_deployment_stops_the_revert_and_is_reported(
     assert "may have overlapped" in result.out
 
 
+def test_denied_revert_names_the_access_that_it_needs(drifted: Account) -> None:
+    drifted.cfn.errors["DescribeStacks"] = "AccessDenied"
+    result = drifted.run(*REVERT, "--source", "cloudformation")
+    assert (result.status, "read and write access to the stack's resources" in result.err) == (1, True)
+    assert "write access" not in drifted.run("drift", "Shop", "--source", "cloudformation").err
+
+
 def test_own_stack_is_scanned_but_never_reverted(drifted: Account) -> None:
     drifted.deploy_queue(outputs={"DriftwardenDeployment": "Driftwarden"})
     assert drifted.find_drift() == DRIFT

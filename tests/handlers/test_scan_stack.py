@@ -168,7 +168,7 @@ class TestFailedScan:
 
     def test_publishes_failure_alert(self, crashed: Any) -> None:
         (alert,) = crashed.alerts()
-        assert alert["Subject"] == "ERROR [failed] Shop us-east-1: StateNotFound"
+        assert alert["Subject"] == "ERROR [failed] Shop us-east-1: the scan failed (the stack was not found)"
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
     def test_emits_no_metrics(self, crashed: Any) -> None:
@@ -335,7 +335,7 @@ def test_alerts_before_lambda_timeout(
     monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_after_alert)
     monkeypatch.setattr(ReportPublisher, "publish", deliver)
     harness.invoke(event, milliseconds=100)
-    assert harness.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: TimeoutError"
+    assert harness.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: the scan failed (it timed out)"
 
 
 class TestSecrets:

@@ -113,6 +113,11 @@ def format_aws_error(error: BaseException) -> str:
     return f"{get_error_code(error) or 'no code'}: {get_error_message(error) or 'no message'}"
 
 
+def mentions_denial(message: str) -> bool:
+    """Return whether one of Driftwarden's error messages is about a denied request."""
+    return " was denied: " in message or any(f"({code}: " in message for code in ACCESS_DENIED_CODES)
+
+
 def _get_error_fields(error: BaseException | None) -> dict[str, str]:
     response = getattr(error, "response", None)
     fields = response.get("Error") if isinstance(response, dict) else None

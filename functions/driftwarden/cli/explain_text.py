@@ -15,7 +15,6 @@ from driftwarden.core.findings import Finding, Kind, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
@@ -151,7 +150,7 @@ def _offer_keep(
     """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
     ref, accepted = commands.ref, [f for f in details.report.findings if f.suppression and f.suppression.at]
     finding = next((f for f in (*findings, *accepted) if f.path and f.kind is not Kind.ADDITION), None)
-    if finding is None or finding.severity.is_leaked_key or find_managing_tool(ref):
+    if finding is None or finding.severity.is_leaked_key or commands.tool:
         return
     is_app = ref.source is SourceKind.CDKD or any(item.construct_path for item in details.report.resources)
     file = () if is_app else ("--template", "template.yaml")

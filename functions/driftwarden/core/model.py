@@ -251,7 +251,7 @@ class StackState:
 
     `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
     a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
-    not be loaded. `is_own` marks a stack of a Driftwarden deployment, which is never reverted.
+    not be loaded.
     `list_relatives` is `StackSource.list_relatives` for this stack.
     `iter_versions` yields the properties with which a resource was deployed, newest first, and UNKNOWN where
     they are not recorded. The last item is those of its import, or ABSENT if a deployment created it. It
@@ -278,7 +278,6 @@ class StackState:
     acceptances_error: str = ""
     acceptances_uri: str = ""
     tags: Mapping[str, str] = field(default_factory=dict)
-    is_own: bool = False
     is_stable: bool = True
     deployment_started_at: str = ""
     deployment_role: str = ""

@@ -95,6 +95,7 @@ class StateOrigin:
     Attributes:
         etag: Changes with every deployment. The object's ETag, or a hash of the stack's description.
         last_modified: Time of the last deployment, in ISO 8601.
+        is_own: Whether the stack is part of a Driftwarden deployment. Such a stack is never reverted.
     """
 
     etag: str
@@ -103,6 +104,7 @@ class StateOrigin:
     stack_arn: str = ""
     version_id: str | None = None
     last_modified: str | None = None
+    is_own: bool = False
 
     @property
     def location(self) -> str:

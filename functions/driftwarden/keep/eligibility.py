@@ -53,7 +53,7 @@ def check_stack(state: StackState) -> None:
     """Raise Refusal if no template of the user's describes the stack."""
     if tool := find_managing_tool(state.ref):
         raise Refusal(f"The stack is managed by {tool.name}, which writes its template", tool.advice)
-    if state.is_own:
+    if state.origin.is_own:
         raise Refusal("The stack belongs to Driftwarden", "Change its configuration and deploy it again")
 
 

@@ -93,7 +93,7 @@ def plan_stack(stack_scan: StackScanDetails, check_access: AccessCheck | None = 
         GateError: The stack is part of a Driftwarden deployment.
     """
     scanner = stack_scan.scanner
-    if scanner.state.is_own:
+    if scanner.state.origin.is_own:
         raise GateError(
             f"Driftwarden never reverts its own stacks, and {scanner.state.ref.name} is one. Instead, "
             f"{RESTORE_BY_HAND}."

@@ -18,7 +18,7 @@ from driftwarden.core.advice import (
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
@@ -30,6 +30,9 @@ MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100
 _REASON: Final = "undo drift"
 _KEEP_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
+_DRIFTWARDEN: Final = ManagingTool(
+    "Driftwarden", "", "It never reverts its own stacks, so restore the value by hand"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +51,7 @@ class StackCommands:
     """Builds the CLI commands for one stack.
 
     `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
-    `account` is set if a scanner watches the stack.
+    `account` is set if a scanner watches the stack. `is_own` marks a stack of a Driftwarden deployment.
     """
 
     ref: StackRef
@@ -57,23 +60,32 @@ class StackCommands:
     ignores_undeclared: bool = False
     gate: str = ""
     account: str = ""
+    is_own: bool = False
 
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
         """Create commands with the state bucket and deployment options of a stored scan."""
         ref, scanner = document.stack_id.ref, document.scanner
         options = list_state_options(ref, document.state, document.account)
+        is_own = bool(document.state and document.state.is_own)
         if scanner is None:
-            return cls(ref, options)
+            return cls(ref, options, is_own=is_own)
         gate = scanner.deployment if scanner.has_gate else ""
-        return cls(ref, options, scanner.deployment, scanner.ignores_undeclared, gate, document.account)
+        return cls(
+            ref, options, scanner.deployment, scanner.ignores_undeclared, gate, document.account, is_own
+        )
+
+    @property
+    def tool(self) -> ManagingTool | None:
+        """The tool that writes the stack's template, if any. Then no step offers a revert or `keep`."""
+        return _DRIFTWARDEN if self.is_own else find_managing_tool(self.ref)
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
         if finding.severity.is_leaked_key:
             yield NextStep(REPLACE_LEAKED_KEY)
-        elif tool := find_managing_tool(self.ref):
-            yield NextStep(tool.note)
+        elif self.tool:
+            yield NextStep(self.tool.note)
         elif not finding.revertible:
             yield NextStep("A revert cannot restore this. The details say how to recover it")
         elif self.gate:
@@ -91,10 +103,10 @@ class StackCommands:
         Args:
             findings: Unsuppressed findings, most important first.
         """
-        tool = find_managing_tool(self.ref)
+        tool = self.tool
         changes = [item for item in findings if item.path or (item.revertible and not tool)]
         yield from _iter_deletion_steps(
-            self.ref, [item.resource_type for item in findings if item not in changes]
+            self.ref, [item.resource_type for item in findings if item not in changes], tool
         )
         if tool and changes and len(changes) == len(findings):  # The steps for a deletion have the note.
             yield NextStep(tool.note)
@@ -188,14 +200,16 @@ def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) 
     )
 
 
-def _iter_deletion_steps(stack: StackRef, resource_types: Sequence[str]) -> Iterator[NextStep]:
+def _iter_deletion_steps(
+    stack: StackRef, resource_types: Sequence[str], tool: ManagingTool | None
+) -> Iterator[NextStep]:
     """Yield each service's own way to recover the resource or its data, then how to recreate it."""
     for declaration in filter(None, map(get_declaration, dict.fromkeys(resource_types))):
         if declaration.undelete:
             yield NextStep(f"First try to recover the {declaration.name} with {declaration.undelete}")
         if declaration.restore:
             yield NextStep(f"To recover the data of the {declaration.name}, use {declaration.restore}")
-    if resource_types and (tool := find_managing_tool(stack)):
+    if resource_types and tool:
         yield NextStep(tool.note)
         return
     if resource_types:
@@ -217,4 +231,4 @@ def format_deletion_advice(stack: StackRef, resource_type: str) -> str:
         stack: The resource's stack.
         resource_type: CloudFormation type name, which determines the recovery options.
     """
-    return " ".join(map(str, _iter_deletion_steps(stack, [resource_type])))
+    return " ".join(map(str, _iter_deletion_steps(stack, [resource_type], find_managing_tool(stack))))

@@ -91,7 +91,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         assert (sent, alert.get("severity")) == (subject, "medium" if "MEDIUM" in subject else None)
         assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
     stack.deny_state()
-    assert scan(stack)[1].startswith("ERROR [failed]")
+    assert scan(stack)[1] == "ERROR [failed] Shop us-east-1: the scan failed (access was denied)"
 
 
 @pytest.mark.parametrize("is_known", [True, False])

@@ -182,3 +182,19 @@ def test_outputs_name_the_tool_and_offer_no_revert(
     ):
         assert "managed by CloudFormation StackSets" in text
         assert not [offer for offer in ("--revert", "revert request", "REVERT_DRIFT") if offer in text]
+
+
+def test_own_stack_is_offered_no_command_that_refuses_it(estate: ToolEstate) -> None:
+    stack, queue = "Monitoring", build_queue("jobs")
+    estate.deploy(stack, Queue=queue)
+    estate.api.deploy(stack, {"Queue": queue}, outputs={"DriftwardenDeployment": "Driftwarden"})
+    estate.resources[queue[1]]["VisibilityTimeout"] = 5
+    (alert,) = estate.scan(stack)
+    for text in (
+        json.dumps(alert),
+        estate.messages[-1]["default"],
+        read_objects(estate, ".html"),
+        invoke_cli_without_capsys("explain", load_report(estate, stack).findings[0].id).out,
+    ):
+        assert "never reverts its own stacks" in text
+        assert not [offer for offer in ("--revert", "revert request", "driftwarden keep") if offer in text]

@@ -265,11 +265,12 @@ class TestListedStack:
         text = explain("Shop")
         assert ("Suppressed: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
 
-    def test_failed_scan_is_not_called_clean(self, stack: WatchedStack) -> None:
+    def test_failed_scan_is_not_called_clean_or_full(self, stack: WatchedStack) -> None:
         stack.deny_state()
         stack.scan()
         text = explain("Shop")
-        assert ("The last scan failed" in text, "Nothing was found" in text) == (True, False)
+        assert ("The last scan failed at " in text, "Nothing was found" in text) == (True, False)
+        assert "Last full scan" not in text
 
     def test_unreadable_history_is_an_error(self, stack: WatchedStack) -> None:
         stack.denied.add(HISTORY)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.core.errors import UsageError
+from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.model import StackRef
 from driftwarden.remediation import revert_worker
 from driftwarden.remediation.approval import review
@@ -53,6 +54,15 @@ def test_successful_revert_is_not_announced_with_the_severity_of_another_finding
     subject, outcome = run_revert(gate, findings=[get_id("Orders")])
     assert subject == "INFO [revert] Shop 123456789012 us-east-1: reverted, 1 other finding open"
     assert [entry["severity"] for entry in outcome["stillDrifted"]] == ["critical"]
+
+
+def test_subject_of_a_failed_revert_counts_the_findings_that_the_body_lists(
+    gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    add_public_policy(gate)
+    monkeypatch.setattr(revert_worker, "apply_update", Mock(side_effect=UpdateFailed("refused")))
+    subject, outcome = run_revert(gate, findings=[get_id("Orders")])
+    assert (subject.endswith(", 2 still drifted"), len(outcome["stillDrifted"])) == (True, 2)
 
 
 def test_request_with_removals_leaves_no_drift(gate: Any) -> None:

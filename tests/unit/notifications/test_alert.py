@@ -147,8 +147,13 @@ class TestFailed:
     def notification(self, failure_report: Factory) -> Alert:
         return _require_alert(failure_report(StateNotFound("There is no state for Shop. Deploy it first.")))
 
-    def test_the_subject_names_the_error(self, notification: Alert) -> None:
-        assert notification.subject == "ERROR [failed] Shop us-east-1: StateNotFound"
+    def test_subject_omits_an_unknown_cause(self, failure_report: Factory) -> None:
+        assert _require_alert(failure_report(KeyError())).subject.endswith(": the scan failed")
+
+    def test_subject_says_why_the_scan_failed(self, notification: Alert) -> None:
+        assert (
+            notification.subject == "ERROR [failed] Shop us-east-1: the scan failed (the stack was not found)"
+        )
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("failed", "1")
 
     def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:

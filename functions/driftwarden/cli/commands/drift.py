@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any
 
+from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
 from driftwarden.cli.commands.scan_many import SourceStacks
 from driftwarden.cli.commands.session import (
@@ -21,7 +22,7 @@ from driftwarden.cli.help_sections import format_current_command
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.stack_search import SOURCE_NAMES, StackSearch, identifies_stack
 from driftwarden.core.construct_paths import find_selector, is_construct_path
-from driftwarden.core.errors import ConfigurationError, UsageError
+from driftwarden.core.errors import ConfigurationError, StateError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import SourceKind, StackRef
@@ -32,6 +33,18 @@ from driftwarden.scan.stack import ScanSettings
 
 def run_drift(session: CommandSession, options: Mapping[str, Any]) -> int:
     """Run `drift` with its parsed arguments and options, and return the exit code."""
+    try:
+        return _select_and_run(session, options)
+    except StateError as error:
+        if not (options["revert"] and mentions_denial(str(error))):
+            raise
+        raise StateError(
+            f"{error} A revert with your own permissions needs read and write access to the stack's "
+            "resources, which the viewer and responder policies do not grant."
+        ) from error
+
+
+def _select_and_run(session: CommandSession, options: Mapping[str, Any]) -> int:
     build_settings = _create_settings_builder(session, options)
     presentation = ReportOptions(
         format=options["output_format"] or "",

@@ -185,4 +185,5 @@ def _build_commands(
         commands,
         options=(*state_options, *list_scan_arguments(_REPEATED_OPTIONS)),
         deployment=commands.deployment if deployment == DEFAULT_DEPLOYMENT else deployment,
+        is_own=bool(report.origin and report.origin.is_own),
     )

@@ -98,6 +98,10 @@ def _explain(
 
 def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
     last, now = history.last_scan, format_timestamp(datetime.now(UTC))
+    if last and last.problem:  # A failed scan also sets `scanned_at`.
+        time = f" at {history.scanned_at}" if history.scanned_at == history.updated_at else ""
+        yield StyledLine(f"The last scan failed{time}. {last.problem}", "bad")
+        return
     if history.scanned_at:
         counts = (
             f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
@@ -109,9 +113,7 @@ def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
         )
     else:
         yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
-    if last and last.problem:
-        yield StyledLine(f"The last scan failed. {last.problem}", "bad")
-    elif history.updated_at > history.scanned_at:
+    if history.updated_at > history.scanned_at:
         yield StyledLine(f"Last scan of changed resources: {history.updated_at}.")
 
 

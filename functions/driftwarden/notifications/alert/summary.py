@@ -11,8 +11,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, Literal, NamedTuple, TypeAlias
 
+from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.construct_paths import shorten_path
+from driftwarden.core.errors import RoleNotAssumed, StateNotFound, StateUnreadable
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -29,24 +31,30 @@ AlertKind: TypeAlias = Literal[
     "drift", "incomplete", "failed", "destroyed", "accepted", "notice", "ended", "resolved"
 ]
 _MIN_TEXT_LENGTH: Final = 16
+_FAILURE_CAUSES: Final = {
+    RoleNotAssumed.__name__: "a role could not be assumed",
+    StateNotFound.__name__: "the stack was not found",
+    StateUnreadable.__name__: "the template or state is unreadable",
+    TimeoutError.__name__: "it timed out",
+}
 
 
 class Headline(NamedTuple):
     """The end of a subject, such as `the table was deleted (Orders), 2 more`.
 
     Attributes:
-        resource: Follows `text` in parentheses, if there is room.
+        detail: A resource or a cause. It follows `text` in parentheses, if there is room.
         counts: What else the alert is about. `text` is cut before it.
     """
 
     text: str
-    resource: str = ""
+    detail: str = ""
     counts: str = ""
 
     def format(self, limit: int = 255) -> str:
         """Join the parts within `limit` characters. A text that is too long is cut after a word."""
         room = max(limit - len(self.counts), _MIN_TEXT_LENGTH)
-        text = f"{self.text} ({self.resource})" if self.resource else self.text
+        text = f"{self.text} ({self.detail})" if self.detail else self.text
         if len(text) > room:
             text = (
                 self.text
@@ -138,7 +146,9 @@ class AlertSummary:
     def headline(self) -> Headline:
         """The sentence of the most severe open or accepted finding, or else what happened."""
         if error := self.document.error:
-            return Headline("no longer exists" if self.document.destroyed else error.error_class)
+            denial = "access was denied" if mentions_denial(error.message) else ""
+            failure = Headline("the scan failed", _FAILURE_CAUSES.get(error.error_class, denial))
+            return Headline("no longer exists") if self.document.destroyed else failure
         counts = Counter(word for word, _ in self.items)
         findings = ((word, item) for word, item in self.items if isinstance(item, TrackedFinding))
         live = [(word, item) for word, item in findings if item.is_open or item.state in SUPPRESSED_STATES]

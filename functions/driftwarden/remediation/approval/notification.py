@@ -149,7 +149,7 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     missed = [entry for entry in remaining if requested is None or entry.id in requested]
     if missed:
         level = missed[0].severity
-        summary += f", {len(missed):,} still drifted"
+        summary += f", {len(remaining):,} still drifted"
         if outcome.ending is RunStatus.REVERTED:
             summary = f"{format_count(len(missed), 'finding')} left out, the rest reverted"
     elif remaining:

@@ -197,13 +197,15 @@ class CloudFormationSource(StackSource):
             version=0,
             records=records,
             origin=StateOrigin(
-                stack_arn=stack.arn, etag=stack.revision, last_modified=format_timestamp(finished)
+                stack_arn=stack.arn,
+                etag=stack.revision,
+                last_modified=format_timestamp(finished),
+                is_own=any(member.is_own for member in lineage),
             ),
             parent=None if stack is root else replace(ref, name=ref.lineage[1]),
             warnings=stack.warnings,
             iter_versions=lambda name: self.get_catalog(ref.region).get_contents(stack).iter_versions(name),
             tags=stack.tags,
-            is_own=any(member.is_own for member in lineage),
             is_stable=all(member.is_stable for member in lineage),
             deployment_started_at=format_timestamp(stack.updated_at),
             deployment_role=stack.item.get("RoleARN", ""),
