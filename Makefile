@@ -34,7 +34,7 @@ export PYTHONDONTWRITEBYTECODE :=
 TEST_PATHS = $(filter tests/%,$(ARGS))
 NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
 
-.PHONY: help setup demo smoke test test-slow test-all check lint types style template dist bench synth bootstrap deploy destroy emulator emulator-drift invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo smoke test test-slow test-all check lint types style template dist bench synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
@@ -51,7 +51,8 @@ help:
 	@echo 'make bootstrap prepare an AWS account and region for the CDK (once)'
 	@echo 'make deploy    deploy infra/watched-stacks.toml (or CONFIG=FILE) and delete scanner stacks that are no longer needed'
 	@echo 'make destroy   delete the deployment; reports are retained'
-	@echo 'make emulator  start a local AWS emulator with sample stacks; make emulator-drift edits them'
+	@echo 'make emulator  start a local AWS emulator for docs/tutorial.md'
+	@echo '               make emulator-stack deploys the stack of the tutorial to it, and make emulator-edit edits that stack'
 	@echo 'make invoke    run the scanner locally on EVENT=events/scan-stack.json (environment: see scripts/invoke.py)'
 	@echo 'make schemas   regenerate the schema data, JSON Schemas and reference pages'
 	@echo '               make refresh-schemas first updates cfn-lint and boto3, which contain the schemas'
@@ -146,8 +147,11 @@ destroy: .venv/.stamp
 emulator: setup
 	@exec $(PY) -m scripts.sandbox serve
 
-emulator-drift: .venv/.stamp
-	@$(PY) -m scripts.sandbox drift
+emulator-stack: .venv/.stamp
+	@$(PY) -m scripts.sandbox deploy
+
+emulator-edit: .venv/.stamp
+	@$(PY) -m scripts.sandbox edit
 
 invoke: .venv/.stamp
 	@$(PY) scripts/invoke.py $(EVENT) $(ARGS)

@@ -1,4 +1,4 @@
-"""The CloudFormation stack of `make smoke` and `make emulator`, and harmless edits to it."""
+"""The CloudFormation stack of `make smoke` and `make demo`, and harmless edits to it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ EDITED_VALUES: Final = {"DelaySeconds": "10", "VisibilityTimeout": "90"}
 
 
 class SampleStack:
-    """A stack with one queue that nothing uses.
+    """A stack that nothing uses. Its default template has one queue.
 
     Args:
         name: Name of the stack.
@@ -26,13 +26,13 @@ class SampleStack:
         self.name = name
         self._get_client = get_client
 
-    def create(self) -> None:
+    def create(self, template: Path = TEMPLATE) -> None:
         """Create the stack and wait until it is complete.
 
         Raises:
             DriftwardenError: The stack was not created. The message has the reasons from its events.
         """
-        self._deploy("create", TEMPLATE)
+        self._deploy("create", template)
 
     def update(self, template: Path) -> None:
         """Deploy another template. Waits and raises like `create`."""
@@ -56,17 +56,20 @@ class SampleStack:
 
     def edit(self) -> None:
         """Set `EDITED_VALUES` outside CloudFormation."""
-        self._get_client("sqs").set_queue_attributes(QueueUrl=self._get_queue_url(), Attributes=EDITED_VALUES)
+        self._get_client("sqs").set_queue_attributes(
+            QueueUrl=self.get_physical_id("Queue"), Attributes=EDITED_VALUES
+        )
 
     def read_values(self) -> dict[str, str]:
         """Return the live values for the keys of `EDITED_VALUES`, without using Driftwarden's readers."""
         response = self._get_client("sqs").get_queue_attributes(
-            QueueUrl=self._get_queue_url(), AttributeNames=list(EDITED_VALUES)
+            QueueUrl=self.get_physical_id("Queue"), AttributeNames=list(EDITED_VALUES)
         )
         return dict(response["Attributes"])
 
-    def _get_queue_url(self) -> str:
+    def get_physical_id(self, logical_id: str) -> str:
+        """Return the physical id of one of the stack's resources."""
         response = self._get_client("cloudformation").describe_stack_resource(
-            StackName=self.name, LogicalResourceId="Queue"
+            StackName=self.name, LogicalResourceId=logical_id
         )
         return str(response["StackResourceDetail"]["PhysicalResourceId"])

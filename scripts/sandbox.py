@@ -1,4 +1,4 @@
-"""`make emulator` and `make emulator-drift`: a local AWS account with sample stacks."""
+"""`make emulator` and its helpers: the local AWS account of `docs/tutorial.md`."""
 
 from __future__ import annotations
 
@@ -6,45 +6,45 @@ import json
 import shlex
 import signal
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from scripts.emulator.edits import EDITS
-from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks
+from driftwarden.core.errors import DriftwardenError
+from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
-from scripts.sample_stack import EDITED_VALUES, SampleStack
+from scripts.sample_stack import SampleStack
 from scripts.walkthrough import format_message
 
-ENVIRONMENT_FILE: Final = ROOT / ".build" / "emulator.env"
+ENVIRONMENT_FILE: Final = Path(".build", "emulator.env")
+"""Relative to the repository, as is the template."""
+TEMPLATE: Final = Path("tutorial", "template.yaml")
+STACK: Final = "Webshop"
 INBOX: Final = "on-call-inbox"
-CLOUDFORMATION_STACK: Final = "Jobs"
+DENIAL_PREFIX: Final = "IAM denied"
 
 
 def serve() -> None:
-    """Run the emulator until interrupted, and print the alerts that reach its inbox."""
+    """Run the emulator until interrupted. Print the messages that reach its inbox, and denied requests."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    with Emulator() as emulator:
+    with Emulator() as emulator, suppress(KeyboardInterrupt):
         try:
-            stacks = SampleStacks(emulator)
-            stacks.build()
-            SampleStack(CLOUDFORMATION_STACK, emulator.client).create()
+            Deployment(emulator).bootstrap()
             inbox = emulator.create_inbox(INBOX)
-            ENVIRONMENT_FILE.write_text(format_environment(emulator))
+            (ROOT / ENVIRONMENT_FILE).write_text(format_environment(emulator))
             print(f"The emulator is running at {emulator.endpoint}.")
-            print(f"Stacks: {CLOUDFORMATION_STACK} (CloudFormation); {', '.join(stacks.stacks)} (cdkd)")
-            print(f"In a second terminal, run: . {ENVIRONMENT_FILE.relative_to(ROOT)}")
+            print(f"In a second terminal, run: . {ENVIRONMENT_FILE}")
             print("Alerts appear here. Press Ctrl-C to stop.", flush=True)
-            with suppress(KeyboardInterrupt):
-                while True:
-                    print_alerts(emulator, inbox)
+            while True:
+                print_messages(emulator, inbox)
+                print_denials(emulator)
         finally:
-            ENVIRONMENT_FILE.unlink(missing_ok=True)
-            # Denials are expected when a user experiments with the configuration.
-            emulator.take_denials()
+            (ROOT / ENVIRONMENT_FILE).unlink(missing_ok=True)
+            print_denials(emulator)
 
 
 def format_environment(emulator: Emulator) -> str:
@@ -52,6 +52,7 @@ def format_environment(emulator: Emulator) -> str:
     variables = {
         **{name: value for name, value in emulator.environment.items() if name.startswith("AWS_")},
         "CDK_DISABLE_CLI_TELEMETRY": "true",
+        "DRIFTWARDEN_CACHE_DIR": str(emulator.folder / "cache"),
         "DRIFTWARDEN_TARGET": "local",
         "INBOX": f"arn:aws:sqs:{REGION}:{ACCOUNT}:{INBOX}",
     }
@@ -63,7 +64,7 @@ def format_environment(emulator: Emulator) -> str:
     return "\n".join(lines) + "\n"
 
 
-def print_alerts(emulator: Emulator, inbox: str) -> None:
+def print_messages(emulator: Emulator, inbox: str) -> None:
     sqs = emulator.client("sqs")
     for message in sqs.receive_message(QueueUrl=inbox, WaitTimeSeconds=10).get("Messages", []):
         sqs.delete_message(QueueUrl=inbox, ReceiptHandle=message["ReceiptHandle"])
@@ -72,31 +73,57 @@ def print_alerts(emulator: Emulator, inbox: str) -> None:
         # Other messages, such as alarms, are printed as they are.
         with suppress(KeyError, ValueError):
             text = format_message(json.loads(text))
-        print(f"\n=== {envelope.get('Subject', '')}\n{text}", flush=True)
+        print(f"\n{'=' * 80}\nSubject: {envelope.get('Subject', '')}\n\n{text}", flush=True)
 
 
-def create_drift() -> None:
-    """Edit the sample resources of the running emulator."""
-    if not ENVIRONMENT_FILE.exists():
-        sys.exit("The emulator is not running. Start it with `make emulator`.")
-    # Never started: it only creates clients for the endpoint of the running one.
+def print_denials(emulator: Emulator) -> None:
+    for denial in emulator.take_denials():
+        print(f"\n{DENIAL_PREFIX} {denial.action} on {denial.resource} to {denial.principal}", flush=True)
+
+
+@contextmanager
+def connect(root: Path = ROOT) -> Iterator[Emulator]:
+    """Yield a view of the emulator that `make emulator` started in a clone. It stays running afterwards."""
+    if not (root / ENVIRONMENT_FILE).exists():
+        raise DriftwardenError("The emulator is not running. Start it with `make emulator`.")
     emulator = Emulator()
-    emulator.endpoint = ENVIRONMENT_FILE.read_text().partition("AWS_ENDPOINT_URL=")[2].split()[0]
+    emulator.endpoint = (root / ENVIRONMENT_FILE).read_text().partition("AWS_ENDPOINT_URL=")[2].split()[0]
     try:
-        SampleStack(CLOUDFORMATION_STACK, emulator.client).edit()
-        for path, value in EDITED_VALUES.items():
-            print(f"{CLOUDFORMATION_STACK}: set {path} to {value}")
-        for edit in EDITS:
-            stored = emulator.client("s3").get_object(
-                Bucket=STATE_BUCKET, Key=f"cdkd/{edit.stack}/{REGION}/state.json"
-            )
-            edit.apply(emulator, json.load(stored["Body"])["resources"][edit.logical_id]["physicalId"])
-            print(f"{edit.stack}/{edit.logical_id}: {edit.description}")
-    except (BotoCoreError, ClientError) as error:
-        sys.exit(f"{error}\nThe edits can be made once. Restart `make emulator` to begin again.")
+        yield emulator
     finally:
         emulator.stop()
 
 
+def deploy_stack() -> None:
+    """Create or update the tutorial's stack."""
+    if not (ROOT / TEMPLATE).exists():
+        raise DriftwardenError(f"{TEMPLATE} does not exist. Copy it from docs/tutorial.yaml.")
+    with connect() as emulator:
+        print(f"aws cloudformation deploy --stack-name {STACK} --template-file {TEMPLATE}", flush=True)
+        stack = SampleStack(STACK, emulator.client)
+        pages = emulator.client("cloudformation").get_paginator("describe_stacks").paginate()
+        deploy = stack.update if STACK in pages.search("Stacks[].StackName") else stack.create
+        deploy(ROOT / TEMPLATE)
+        print(f"Stack {STACK} is deployed.")
+
+
+def edit_stack() -> None:
+    """Open port 22 and raise the queue's timeout, outside CloudFormation."""
+    with connect() as emulator:
+        stack = SampleStack(STACK, emulator.client)
+        group, queue = stack.get_physical_id("WebGroup"), stack.get_physical_id("OrderQueue")
+        print(
+            f"aws ec2 authorize-security-group-ingress --group-id {group} "
+            "--protocol tcp --port 22 --cidr 0.0.0.0/0"
+        )
+        rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
+        emulator.client("ec2").authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
+        print(f"aws sqs set-queue-attributes --queue-url {queue} --attributes VisibilityTimeout=300")
+        emulator.client("sqs").set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "300"})
+
+
 if __name__ == "__main__":
-    {"serve": serve, "drift": create_drift}[sys.argv[1]]()
+    try:
+        {"serve": serve, "deploy": deploy_stack, "edit": edit_stack}[sys.argv[1]]()
+    except (BotoCoreError, ClientError, DriftwardenError) as error:
+        sys.exit(str(error))

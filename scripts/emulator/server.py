@@ -63,7 +63,8 @@ class Emulator:
             self._process = subprocess.Popen(
                 PROGRAM,
                 env={
-                    **os.environ,
+                    # Its functions inherit these variables, and must not use the shell's endpoint or profile.
+                    **_get_environment_without_aws(),
                     "GATEWAY_PORT": str(self.port),
                     "BIND_HOST": "127.0.0.1",
                     "IOT_MTLS_ENABLED": "0",
@@ -120,9 +121,8 @@ class Emulator:
     @property
     def environment(self) -> dict[str, str]:
         """Environment variables that point a process at the emulator instead of the user's AWS account."""
-        inherited = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "CDKD_"))}
         return {
-            **inherited,
+            **_get_environment_without_aws(),
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath))),
             "AWS_ENDPOINT_URL": self.endpoint,
             "AWS_ACCESS_KEY_ID": self._access_key,
@@ -194,6 +194,10 @@ class Emulator:
                     raise RuntimeError(f"the emulator stopped: {self.read_log()}") from None
                 time.sleep(0.2)
         raise RuntimeError(f"the emulator did not respond within {_TIMEOUT_SECONDS:.0f} s: {self.read_log()}")
+
+
+def _get_environment_without_aws() -> dict[str, str]:
+    return {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "CDKD_"))}
 
 
 def _find_free_port() -> int:

@@ -1,4 +1,4 @@
-"""Configure, deploy, change and destroy a deployment with the commands that a user runs."""
+"""Follow the tutorial, then change and destroy its deployment with the commands that a user runs."""
 
 from __future__ import annotations
 
@@ -6,15 +6,20 @@ import json
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
+from scripts import sandbox
 from scripts.emulator.edits import apply_edits
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from tests.e2e.smoke import list_resources, run_smoke
+from tests.e2e.tutorial import PAGE, copy_repository, open_terminals
 from tests.support.cli import CliResult, invoke_cli_without_capsys
+from tests.support.transcripts import parse_steps
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
@@ -43,8 +48,7 @@ class Terminal:
         assert DATABASE_PASSWORD not in result.output
         return result
 
-    def deploy(self, stack: str, extra_tables: str = "") -> str:
-        self.config.unlink(missing_ok=True)
+    def deploy(self, stack: str, extra_tables: str) -> str:
         self.run_cli(
             "init", stack, "--subscribe", f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox", "-o", str(self.config)
         )
@@ -75,58 +79,82 @@ def assert_smoke_test_passes(emulator: Emulator) -> None:
     assert ACCOUNT not in summary
 
 
-def test_add_remove_redeploy_and_destroy() -> None:
-    with Emulator() as emulator:
-        stacks, inbox, terminal = SampleStacks(emulator), emulator.create_inbox("inbox"), Terminal(emulator)
-        stacks.build()
-        terminal.run(ROOT / ".tools" / "cdk", "bootstrap", f"aws://{ACCOUNT}/{REGION}")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Tutorial:
+    """The result of following the tutorial, and its emulator, which still has the deployment."""
 
-        output = terminal.deploy(
-            "Network", '[[fleets]]\nname = "books"\nsource = "cdkd"\ninclude = ["Ledger"]\n'
-        )
-        assert output.endswith("driftwarden scan\n")
-        assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
-        assert len(output.splitlines()) < 150
-        assert terminal.list_scheduled() == ["Network", "fleet"]
-        assert "Fix: Run `driftwarden scan Network --account" in terminal.run_cli("doctor").out
-        results = terminal.run_cli("scan", "--json").reports
-        assert {result["name"]: result["exitStatus"] for result in results} == {"Network": 0, "Ledger": 0}, (
-            results
-        )
-        assert terminal.run_cli("doctor").status == 0
-        assert_doctor_notices_a_stopped_scanner(terminal)
+    emulator: Emulator
+    differences: list[str]
+    changed_files: list[Path]
 
-        terminal.deploy("Shop")
-        assert terminal.list_scheduled() == ["Shop"]
-        assert terminal.run_cli("scan").status == 0, "init grants the referenced secret"
-        apply_edits(emulator, stacks)
-        scan = terminal.run_cli("scan", "Shop")
-        assert (scan.status, "WorkerRole" in scan.out, "An alert was sent" in scan.out) == (1, True, True)
-        messages = emulator.client("sqs").receive_message(
-            QueueUrl=inbox, WaitTimeSeconds=20, MaxNumberOfMessages=10
-        )
-        assert "WorkerRole" in str(messages)
-        assert terminal.run_cli("doctor").status == 0, "drift is not a failure"
 
-        # The checks below also show that the smoke test leaves this deployment alone.
-        assert_smoke_test_passes(emulator)
+@pytest.fixture(scope="module")
+def tutorial(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tutorial]:
+    folder = tmp_path_factory.mktemp("clone")
+    files = {path: path.read_bytes() for path in copy_repository(folder)}
+    with open_terminals(folder) as reader:
+        differences = reader.follow(parse_steps(PAGE.read_text(encoding="utf-8")))
+        changed = [path for path, content in files.items() if path.read_bytes() != content]
+        with sandbox.connect(folder) as emulator:
+            yield Tutorial(emulator=emulator, differences=differences, changed_files=changed)
+    assert sandbox.DENIAL_PREFIX not in reader.first.output
+    assert not (folder / sandbox.ENVIRONMENT_FILE).exists(), "Ctrl-C stops the emulator"
 
-        assert "is a placeholder" in terminal.manage("deploy", "-c", f"config={terminal.config}", status=1)
-        terminal.manage("destroy", f"--config={terminal.config}", status=1)
-        assert terminal.list_scheduled() == ["Shop"], "the confirmation was declined"
-        bucket = scan.out.partition("s3://")[2].partition("/")[0]
-        output = terminal.manage("destroy", f"--config={terminal.config}", "--yes")
-        assert f"s3://{bucket}" in output.partition("retained")[2]
-        assert emulator.client("s3").list_objects_v2(Bucket=bucket, Prefix="reports/")["KeyCount"] > 0
-        assert terminal.list_scheduled() == []
-        assert [
-            entry["FunctionName"] for entry in emulator.client("lambda").list_functions()["Functions"]
-        ] == ["shop-worker"]
-        assert "There is no deployment" in terminal.run_cli("doctor").out
+
+def test_tutorial_shows_the_real_output(tutorial: Tutorial) -> None:
+    if tutorial.differences:
+        pytest.fail("\n".join(tutorial.differences), pytrace=False)
+
+
+def test_tutorial_changes_no_file_of_the_repository(tutorial: Tutorial) -> None:
+    assert tutorial.changed_files == []
+
+
+def test_redeploy_with_other_stacks_and_destroy(tutorial: Tutorial) -> None:
+    emulator = tutorial.emulator
+    stacks, inbox, terminal = SampleStacks(emulator), emulator.create_inbox("inbox"), Terminal(emulator)
+    stacks.build()
+    assert terminal.list_scheduled() == [sandbox.STACK]
+
+    output = terminal.deploy("Shop", '[[fleets]]\nname = "books"\nsource = "cdkd"\ninclude = ["Ledger"]\n')
+    assert output.endswith("driftwarden scan\n")
+    assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
+    assert "Deleting stack Driftwarden-scanners-" in output, "the tutorial's scanner is no longer needed"
+    assert len(output.splitlines()) < 150
+    assert terminal.list_scheduled() == ["Shop", "fleet"]
+    assert "Fix: Run `driftwarden scan Shop --account" in terminal.run_cli("doctor").out
+    results = terminal.run_cli("scan", "--json").reports
+    statuses = {result["name"]: result["exitStatus"] for result in results}
+    assert statuses == {"Shop": 0, "Ledger": 0}, "init grants the referenced secret"
+
+    apply_edits(emulator, stacks)
+    scan = terminal.run_cli("scan", "Shop")
+    assert (scan.status, "WorkerRole" in scan.out, "An alert was sent" in scan.out) == (1, True, True)
+    messages = emulator.client("sqs").receive_message(
+        QueueUrl=inbox, WaitTimeSeconds=20, MaxNumberOfMessages=10
+    )
+    assert "WorkerRole" in str(messages)
+    assert terminal.run_cli("doctor").status == 0, "drift is not a failure"
+
+    # The checks below also show that the smoke test leaves this deployment alone.
+    assert_smoke_test_passes(emulator)
+    assert_doctor_notices_a_stopped_scanner(terminal)
+
+    assert "is a placeholder" in terminal.manage("deploy", "-c", f"config={terminal.config}", status=1)
+    terminal.manage("destroy", f"--config={terminal.config}", status=1)
+    assert terminal.list_scheduled() == ["Shop", "fleet"], "the confirmation was declined"
+    bucket = scan.out.partition("s3://")[2].partition("/")[0]
+    output = terminal.manage("destroy", f"--config={terminal.config}", "--yes")
+    assert f"s3://{bucket}" in output.partition("retained")[2]
+    assert emulator.client("s3").list_objects_v2(Bucket=bucket, Prefix="reports/")["KeyCount"] > 0
+    assert terminal.list_scheduled() == []
+    functions = emulator.client("lambda").list_functions()["Functions"]
+    assert [entry["FunctionName"] for entry in functions] == ["shop-worker"]
+    assert "There is no deployment" in terminal.run_cli("doctor").out
 
 
 def assert_doctor_notices_a_stopped_scanner(terminal: Terminal) -> None:
-    """Break the monitoring of the scanner and the fleet, which the next deployment removes."""
+    """Break the monitoring of the scanner and the fleet."""
     scheduler, functions, cloudwatch = map(terminal.emulator.client, ("scheduler", "lambda", "cloudwatch"))
     for entry in scheduler.list_schedules()["Schedules"]:
         schedule = scheduler.get_schedule(Name=entry["Name"])
