@@ -115,7 +115,8 @@ def deploy(
     if config.organization_id:
         click.echo(
             f"\nAn administrator must deploy the template in {assembly}/assembly-organization in the "
-            "management account, and again whenever it changes. See docs/fleet.md#set-up-the-organization."
+            "management account, and again whenever it changes. "
+            "See docs/guides/several-accounts.md#set-up-the-organization."
         )
     prefix = f"AWS_REGION={clients.region} .venv/bin/"
     click.echo(f"\nDeployed. To run the scanners now and see the result:\n\n  {prefix}", nl=False)
@@ -213,7 +214,7 @@ def _keep_member_roles(deployment: Deployment, stack: str) -> bool:
             return False
     click.echo(
         f"\nStack {stack} was kept, because its stack sets hold the roles of the member accounts. Those "
-        "roles are no longer updated. To replace them, see docs/fleet.md#upgrade-from-030.",
+        "roles are no longer updated. To replace them, see docs/guides/several-accounts.md#upgrade-from-030.",
         err=True,
     )
     return True

@@ -1,4 +1,4 @@
-"""Generate docs/configuration.md."""
+"""Generate docs/reference/configuration.md."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from infra.config.common import CommonSettings
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 
-TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
+TARGET = Path(__file__).resolve().parents[1] / "docs/reference/configuration.md"
 INTRODUCTION = """# Configuration reference
 
 <!-- Generated from infra/config by `make schemas`. -->
 
 `make deploy` reads `infra/watched-stacks.toml`, or the file named by `CONFIG=`. `driftwarden init` writes a
-minimal one. See [infra/examples](../infra/examples) for larger files."""
+minimal one. See [infra/examples](../../infra/examples) for larger files."""
 TABLES: dict[str, type[BaseModel]] = {
     "Common settings": CommonSettings,
     "`[defaults]`": DeploymentDefaults,

@@ -12,7 +12,7 @@ from driftwarden.remediation.writes import find_unwritable_reason
 from driftwarden.resources.registry import find_parent_type, find_recreation, list_types
 from driftwarden.resources.spec.types import ResourceType
 
-TARGET: Final = Path(__file__).resolve().parents[1] / "docs" / "resource-types.md"
+TARGET: Final = Path(__file__).resolve().parents[1] / "docs/reference/resource-types.md"
 
 _PAGE: Final = """\
 # Resource types
@@ -30,7 +30,8 @@ it supports them.
 
 ## Additions
 
-These [children](comparison.md#additions) are reported if no stack declares them.
+These [additions](../explanation/comparison.md#things-that-were-attached-by-hand) are reported if no stack
+declares them.
 
 {additions}
 
@@ -41,7 +42,7 @@ These [children](comparison.md#additions) are reported if no stack declares them
 ## Properties that are not reverted
 
 This list covers the types that have a reader. A revert of any type also
-[refuses](cli.md#revert-or-accept-drift) some updates.
+[refuses](../explanation/reverts.md#what-cannot-be-reverted) some updates.
 
 {refused}
 
@@ -52,7 +53,7 @@ This list covers the types that have a reader. A revert of any type also
 
 
 def render_page() -> str:
-    """Return the contents of `docs/resource-types.md`."""
+    """Return the contents of `docs/reference/resource-types.md`."""
     types = list_types()
     readers = [spec for spec in types if spec.has_reader]
     return _PAGE.format(

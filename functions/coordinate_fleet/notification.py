@@ -15,7 +15,9 @@ from driftwarden.secrets.redact import Redactor
 _LIST_LIMITS: Final = (100, 20, 5)
 """List lengths, tried in order until the alert fits in an SNS message."""
 _MAX_LINE_LENGTH: Final = 600
-_STACK_SET_ADVICE: Final = "If a role is missing, check the stack sets: docs/fleet.md#set-up-the-organization"
+_STACK_SET_ADVICE: Final = (
+    "If a role is missing, check the stack sets: docs/guides/several-accounts.md#set-up-the-organization"
+)
 
 
 def build_inventory_notification(

@@ -150,4 +150,4 @@ def load_config(path: Path) -> DeploymentConfig:
         raise ConfigurationError(
             f"{path} does not exist. Run `driftwarden init`, or copy infra/watched-stacks.example.toml."
         )
-    return read_toml(path, _ConfigFile, example="docs/configuration.md")
+    return read_toml(path, _ConfigFile, example="docs/reference/configuration.md")

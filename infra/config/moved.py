@@ -47,7 +47,7 @@ def reject_exclude(fleet: Any) -> Any:
         "reverted. If it runs before step 3, it sends one inventory instead of an alert for each stack.\n"
         f"  2. {_STORE_STEP}\n"
         "If a later fleet scans these stacks, move that fleet above this one instead, and exclude nothing. "
-        f"See docs/fleet.md#exclude-stacks.\n{tables}"
+        f"See docs/guides/everyday-tasks.md#stop-watching-a-stack.\n{tables}"
     )
 
 

@@ -1,6 +1,6 @@
 """Conformance with the "cdkd drift" and "Secrets in state" pages of cdkd's documentation.
 
-The tests run the CLI in this process against moto. docs/cdkd-differences.md lists the exceptions.
+The tests run the CLI in this process against moto. docs/reference/cdkd.md lists the exceptions.
 """
 
 from __future__ import annotations

@@ -11,9 +11,9 @@ from typing import Final
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from tests.support.cli import invoke_cli_without_capsys
-from tests.support.guides import read_shell_blocks
+from tests.support.guides import read_blocks
 
-PREPARE, DELETE, DEPLOY = read_shell_blocks("docs/deployment.md", "Move to a configuration file")
+PREPARE, DELETE, DEPLOY = read_blocks("docs/guides/configuration-file.md", "Move to a configuration file")
 _INBOX: Final = f"arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"
 
 

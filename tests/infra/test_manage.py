@@ -151,7 +151,7 @@ def test_upgrade_keeps_the_stack_sets_of_the_member_roles(
     delete_unused_stacks(describe_deployment(Clients()), DeploymentConfig())
     assert "DeleteStack Driftwarden-scanners-1" in writes
     assert ("DeleteStack Driftwarden-members" not in writes) == is_kept
-    assert ("docs/fleet.md#upgrade-from-030" in capsys.readouterr().err) == is_kept
+    assert ("docs/guides/several-accounts.md#upgrade-from-030" in capsys.readouterr().err) == is_kept
 
 
 READER, REVERTER = (f"StackSet-driftwarden-member-{role}-1a2b" for role in ("reader", "reverter"))

@@ -16,11 +16,11 @@ from driftwarden.core.deployment_outputs import CHAT_OUTPUT
 from infra.assets.bundling import LOCAL_TARGET
 from infra.template import build
 from infra.template.grants import CODE_BUCKET_PREFIX
-from tests.support.guides import read_shell_blocks
+from tests.support.guides import read_blocks
 
-(INSTALL,) = read_shell_blocks("README.md", "Watch every stack of an account")
-(UPGRADE,) = read_shell_blocks("docs/deployment.md", "Change a parameter or upgrade")
-CONNECT, TEST_MESSAGE = read_shell_blocks("docs/deployment.md", "Send alerts to Slack or Teams")
+(INSTALL,) = read_blocks("README.md", "Watch every stack of an account")
+(UPGRADE,) = read_blocks("docs/guides/install.md", "Change a parameter")
+CONNECT, TEST_MESSAGE = read_blocks("docs/guides/route-alerts.md", "Connect Slack or Teams")
 SHELLS: Final = [shell for shell in ("bash --norc", "zsh --no-rcs") if shutil.which(shell.split()[0])]
 _RECORDER: Final = """#!/bin/sh
 echo "${0##*/} $*" >> calls

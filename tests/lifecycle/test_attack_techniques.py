@@ -15,7 +15,7 @@ from driftwarden.core.model import DeletedResource
 from tests.lifecycle.additions import CASES
 from tests.support.scanners import make_record, scan_offline
 
-GUIDE = (Path(__file__).parents[2] / "docs/security.md").read_text(encoding="utf-8")
+GUIDE = (Path(__file__).parents[2] / "docs/reference/attacks.md").read_text(encoding="utf-8")
 PUBLISHED = dict(re.findall(r"^\| ([^|]+) \| [^|]+ \| (critical|high) \|$", GUIDE, re.MULTILINE))
 
 

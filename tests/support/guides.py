@@ -1,4 +1,4 @@
-"""The shell commands of the documentation."""
+"""The examples of the documentation."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import Final
 _ROOT: Final = Path(__file__).parents[2]
 
 
-def read_shell_blocks(page: str, heading: str) -> list[str]:
-    """Return the `sh` blocks between a heading and the next one. `page` is relative to the repository."""
+def read_blocks(page: str, heading: str, language: str = "sh") -> list[str]:
+    """Return the code blocks between a heading and the next one. `page` is relative to the repository."""
     text = (_ROOT / page).read_text(encoding="utf-8")
     section = re.split(r"^##+ ", text.split(f"# {heading}\n")[1], flags=re.MULTILINE)[0]
-    return re.findall(r"^```sh\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+    return re.findall(rf"^```{language}\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)

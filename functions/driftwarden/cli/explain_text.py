@@ -174,7 +174,7 @@ def _explain_clean_result(details: ResourceDetails) -> str:
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
     if findings:
-        yield "# If another tool makes a change, add its rule to ignore.toml (docs/exceptions.md)."
+        yield "# If another tool makes a change, add its rule to ignore.toml (docs/guides/ignore-rules.md)."
     for finding in findings[:_MAX_RULES]:
         yield from format_ignore_rule(stack, finding)
     if omitted := findings[_MAX_RULES:]:

@@ -1,7 +1,13 @@
 """The tools that manage CloudFormation stacks, and the changes that they make outside their templates.
 
 A tool is recognized by the stack's name, because tags can be added later. Anyone can choose a name, so
-routine changes must be narrow. `docs/cloudformation.md` gives the source of each entry.
+routine changes must be narrow.
+
+Sources: eksctl's `pkg/actions` (upgrade, scale and Karpenter tasks) and `associate_iam_oidc_provider.go`;
+the Elastic Beanstalk Developer Guide, "Pausing and resuming Elastic Beanstalk environments"; amplify-cli
+issue 6022; Landing Zone Accelerator issue 783; the Control Tower User Guide on decommissioning; the AWS
+managed policies of Quick Setup, Config and DataZone; and the ECS console's stack names in public
+repositories.
 """
 
 from __future__ import annotations

@@ -229,7 +229,7 @@ def parse_rule_file(body: bytes, source: str, kind: SourceKind = SourceKind.CLOU
         line = body.count(b"\n", 0, error.start) + 1
         raise ConfigurationError(f"{source}:{line}: not UTF-8 text; save it as UTF-8.") from error
     model = _StateRuleFile if kind == SourceKind.CDKD else _RuleFile
-    file = parse_toml(text, model, source=source, example="docs/exceptions.md")
+    file = parse_toml(text, model, source=source, example="docs/reference/rule-file.md")
     intervals = {level: file.reminders.get(level.value, file.reminders.get("all")) for level in SeverityLevel}
     return RuleFile(
         rules=_build_rules(file, text, source),

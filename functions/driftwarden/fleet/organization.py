@@ -15,7 +15,7 @@ READER_ROLE_NAME: Final = "driftwarden-reader"
 ORGANIZATION_ROLE_NAME: Final = "driftwarden-organization-reader"
 SETUP_ADVICE: Final = (
     "Check the ids in the configuration, and that the stack driftwarden-organization is deployed in the "
-    "management account. See docs/fleet.md#set-up-the-organization."
+    "management account. See docs/guides/several-accounts.md#set-up-the-organization."
 )
 
 

@@ -54,7 +54,7 @@ def format_text(stacks: Sequence[StackPrediction]) -> Iterator[StyledLine]:
 
 
 def render_json(stacks: Sequence[StackPrediction], exit_code: int) -> bytes:
-    """Render the document that `docs/predeploy.md` describes."""
+    """Render the document that `docs/reference/reports.md` describes."""
     counts = _count_verdicts(stacks)
     document = {
         "exitStatus": exit_code,

@@ -21,7 +21,7 @@ from tests.handlers.alerts.watched_stack import (
 from tests.support.cli import invoke_cli_without_capsys
 from tests.support.commands import find_command
 
-GUIDE = Path(__file__).parents[3] / "docs" / "on-call.md"
+GUIDE = Path(__file__).parents[3] / "docs/guides/respond-to-an-alert.md"
 
 
 @pytest.fixture

@@ -24,7 +24,7 @@ from tests.handlers.alerts.watched_stack import (
 )
 from tests.support.cli import invoke_cli_without_capsys
 
-GUIDE = Path(__file__).parents[3] / "docs" / "reports.md"
+GUIDE = Path(__file__).parents[3] / "docs/guides/review-findings.md"
 
 
 def read_log(stack: WatchedStack) -> list[dict[str, Any]]:

@@ -313,7 +313,7 @@ class TestNotification:
         plan = open_request(drifted_gate, findings=[get_id("Orders", "DelaySeconds")], requestedBy="ann")
         text = get_last_email(drifted_gate)[1]
         assert len(text.splitlines()) <= 17
-        guide = (Path(__file__).parents[3] / "docs" / "approval.md").read_text()
+        guide = (Path(__file__).parents[3] / "docs/guides/revert.md").read_text()
         assert [line for line in text.splitlines() if line[:11] not in guide] == []
         assert text.count('{"planId"') == 2
         assert find_input(text, "approve")["planId"] == plan["planId"][:12]

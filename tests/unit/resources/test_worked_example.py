@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import inspect
-import re
 import sys
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from types import ModuleType
 from typing import Any, Final
 
@@ -19,8 +17,8 @@ from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
 from tests.lifecycle.requests import capture_writes, make_resource_state
 from tests.registry import test_coverage, test_declarations, test_evidence, test_writes
+from tests.support.guides import read_blocks
 
-PAGE: Final = Path(__file__).parents[3] / "docs" / "extending.md"
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
 CHANNEL_RESPONSE: Final[dict[str, Any]] = {
     "arn": ARN,
@@ -45,13 +43,11 @@ LINTS: Final[tuple[Lint, ...]] = tuple(
 @pytest.fixture
 def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
     """Load the guide's example as a service module and yield its type."""
-    code, *_ = re.findall(
-        r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE
-    )
+    (code,) = read_blocks("docs/contributing/extending.md", "Add a resource type", "python")
     module = ModuleType("driftwarden.resources.services.ivs")
     monkeypatch.setitem(sys.modules, module.__name__, module)
     monkeypatch.setattr(registry, "list_service_modules", lambda: frozenset({"ivs"}))
-    exec(compile(code, str(PAGE), "exec"), vars(module))  # noqa: S102
+    exec(compile(code, "extending.md", "exec"), vars(module))  # noqa: S102
     _clear_caches()
     yield module.CHANNEL
     _clear_caches()

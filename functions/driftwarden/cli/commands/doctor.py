@@ -42,7 +42,7 @@ _DENIAL: Final = re.compile(
     rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"
 )
 _STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
-_EVENT_HISTORY_FIX: Final = "Allow cloudtrail:LookupEvents there. See docs/fleet.md."
+_EVENT_HISTORY_FIX: Final = "Allow cloudtrail:LookupEvents there. Until then, each run scans all resources."
 _TEMPLATE_SCOPE_FIX: Final = f"check the stack parameter {TEMPLATE_PARAMETERS['regions']} and the exclusions"
 _UNWATCHED: Final = "stacks not watched"
 _MAX_LISTED_DENIALS: Final = 3

@@ -22,7 +22,7 @@ from driftwarden.secrets.permissions import SecretRead, get_required_reads
 from driftwarden.secrets.references import SECRETS_MANAGER
 from driftwarden.state.keys import DEFAULT_PREFIX
 
-_HEADER: Final = """# Written by `driftwarden init`. All settings: docs/configuration.md
+_HEADER: Final = """# Written by `driftwarden init`. All settings: docs/reference/configuration.md
 # Review `secrets`: a table's scanner may read those values to compare the properties that use them."""
 
 

@@ -1,6 +1,11 @@
 """The roles that administer an account. Every revert role is denied them, and the planner refuses them first.
 
-`docs/security.md` gives the source of each name.
+Sources of the names: the Organizations API reference (CreateAccount), the CloudFormation User Guide on
+self-managed and service-managed StackSets permissions, Control Tower's `AWS-GR_IAM_ROLE_CHANGE_PROHIBITED`,
+the IAM Identity Center User Guide ("Referencing permission sets"), and the CDK's `bootstrap-template.yaml`.
+
+Not covered: such a role under another name, a policy that is only its permissions boundary, and
+`drift --revert`, which has the caller's permissions.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The earlier versions of a stack's resources, from its events. `docs/cloudformation.md` has the sources."""
+"""The earlier versions of a stack's resources, from its events.
+
+An import records a template without applying it. It ends with an update that applies the stack's tags, as
+public logs of `cdk bootstrap` show, so UPDATE_COMPLETE does not rule out an import. No recorded response
+shows the events of a stack refactor, or the properties in those of an import.
+"""
 
 from __future__ import annotations
 
