@@ -124,8 +124,13 @@ class ApprovalWorkflow(Construct):
             "DecideStateMachineArn": self.decide.state_machine_arn,
         }.items():
             cdk.CfnOutput(self, key, key=key, value=value)
-        key, description = "ApprovalsTopicArn", "SNS topic for approval requests and their outcomes."
-        cdk.CfnOutput(self, key, key=key, value=self.topic.topic_arn, description=description)
+        requesters, approvers = self.requesters.managed_policy_arn, self.approvers.managed_policy_arn
+        for key, value, description in (
+            ("ApprovalsTopicArn", self.topic.topic_arn, "SNS topic for approval requests and outcomes."),
+            ("RequesterPolicyArn", requesters, "IAM policy for people who only request reverts."),
+            ("ApproverPolicyArn", approvers, "IAM policy for people who approve or reject reverts."),
+        ):
+            cdk.CfnOutput(self, key, key=key, value=value, description=description)
 
     def _build_arns(self) -> GateArns:
         """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""

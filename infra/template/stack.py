@@ -67,11 +67,6 @@ class TemplateStack(cdk.Stack):
         if revert:
             gate = ApprovalGate(self, "Approval", scanner=scanner, fleets=[fleet])
             self._stop_executions_on_deletion(gate, provider)
-            for key, policy, text in (
-                ("RequesterPolicyArn", gate.requesters, "IAM policy for people who request reverts."),
-                ("ApproverPolicyArn", gate.approvers, "IAM policy for people who approve or reject reverts."),
-            ):
-                cdk.CfnOutput(self, key, value=policy.managed_policy_arn, description=text)
         self._is_constructed = True
 
     @property

@@ -712,6 +712,11 @@ class TestConfiguration:
         assert environment.tables[f"us-east-1/Stack{'x' * 60}39"].state_prefix == "other"
 
 
+def test_each_policy_for_people_is_an_output(example: SynthesizedApp) -> None:
+    outputs = example.templates["Driftwarden"]["Outputs"]
+    assert {f"{name}PolicyArn" for name in ("Viewer", "Responder", "Requester", "Approver")} <= outputs.keys()
+
+
 def test_responders_can_invoke_only_the_scanners(example: SynthesizedApp) -> None:
     tag = {"Key": "driftwarden:function", "Value": "scanner"}
     for function in example.find_resources("AWS::Lambda::Function").values():

@@ -163,9 +163,7 @@ class ExpressionEditor:
         if "SSM::Parameter::Value" in declaration["Type"]:
             raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
         if has_no_echo(declaration):
-            raise Refusal(
-                f"The parameter {name} has NoEcho", "Pass the live value to the deployment yourself"
-            )
+            raise Refusal(f"The parameter {name} has NoEcho", "Pass the live value yourself when you deploy")
         _check_name(name, new)
         texts = normalize(new) if isinstance(new, list) else [new if isinstance(new, str) else normalize(new)]
         for keyword, test in _CONSTRAINTS.items():
