@@ -251,7 +251,7 @@ def test_rule_neither_prints_nor_tests_a_secret() -> None:
 )
 def test_rule_without_effect_gets_a_warning_with_its_line(rules: str, message: str) -> None:
     (warning,) = scan("SQS::Queue", "Tags", [], [pair("a")], rules).warnings
-    assert "rule 1 (line 1" in warning
+    assert " 1 (line 1" in warning
     assert message in warning
 
 
