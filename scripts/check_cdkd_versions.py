@@ -28,7 +28,7 @@ def find_problem(checkout: Path) -> str:
         return (
             f"cdkd has state version {newest}, but Driftwarden reads only versions 1 to {NEWEST_VERSION}. "
             "See what it adds in cdkd's src/types/state.ts, and update driftwarden/state/schema.py, "
-            "README.md and docs/reference/cdkd.md."
+            "docs/reference/cdkd.md."
         )
     return ""
 

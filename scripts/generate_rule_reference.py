@@ -25,7 +25,7 @@ Each finding names the rule that gave it its severity. Use the rule's id to
 
 | Severity | Meaning |
 | --- | --- |
-| critical | Public access or full control is granted, audit logging is off, or a cluster is decrypted |
+| critical | Public access or full control is granted, or audit logging or a cluster's encryption is off |
 | high | A protection is disabled, access is wider, or other code runs |
 | medium | Behaviour, availability or auditing is affected |
 | low | The change is cosmetic or stricter than the template |

@@ -21,10 +21,9 @@ _PAGE: Final = """\
 
 Names omit `AWS::`. `driftwarden types TYPE` prints the API operations and IAM actions for any type.
 
-## Readers
+## Types that are read through their own API
 
-These types are read through their service's API. All others are read and reverted through Cloud Control, if
-it supports them.
+All other types are read and reverted through the Cloud Control API, if it supports them.
 
 {readers}
 
@@ -41,7 +40,7 @@ declares them.
 
 ## Properties that are not reverted
 
-This list covers the types that have a reader. A revert of any type also
+This list covers the types that are read through their own API. A revert of any type also
 [refuses](../explanation/reverts.md#what-cannot-be-reverted) some updates.
 
 {refused}

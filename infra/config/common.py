@@ -44,6 +44,6 @@ class CommonSettings(ReadGrants, SourceSettings):
     extra_write_actions: list[WriteAction] = []
     """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
     pass_roles: list[RoleArn] = []
-    """Roles that reverts may pass, in addition to those in `state_file`. With neither, any role."""
+    """The roles that `iam:PassRole` covers. If this and `state_file` are unset, reverts can pass any role."""
     pass_roles_to: list[ServiceName] = []
     """Services that roles may be passed to. Defaults to those of the stack's resource types."""

@@ -47,7 +47,10 @@ class DeploymentDefaults(CommonSettings):
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
     """Retention of the CloudWatch log groups."""
     metrics: Literal["stack", "deployment", "none"] = "none"
-    """Publish nine custom CloudWatch metrics (2.70 USD a month) per stack, or per account and region."""
+    """Publish CloudWatch metrics for each `stack`, or for the `deployment` in each account and region.
+
+    Each set has nine metrics, and costs 2.70 USD a month.
+    """
     alarms: Literal["stack", "deployment"] = "stack"
     """Create two alarms per stack, or one set for the deployment."""
     deployers: list[CallerPattern] = []
@@ -63,7 +66,7 @@ class DeploymentDefaults(CommonSettings):
     four_eyes: bool = True
     """Require CloudTrail to show that requester and approver are different people.
 
-    If disabled, anyone who can start both state machines can approve their own request.
+    If disabled, anyone who may both request and approve can approve their own request.
     """
     approvers: list[CallerPattern] = []
     """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
@@ -72,14 +75,14 @@ class DeploymentDefaults(CommonSettings):
     approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
     """ARN patterns by group name. At least one member of each group must approve."""
     personal_identities: list[CallerPattern] = []
-    """ARN patterns of roles and users that are each the only identity of one person or program.
+    """ARN patterns of roles that only one person can use. They may then request or approve reverts.
 
-    Session names identify a person only for IAM Identity Center roles; otherwise the caller chooses them.
+    IAM users and IAM Identity Center users need no entry.
     """
     approval_subscriptions: list[Subscriber] = []
     """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
     outcome_subscriptions: list[Subscriber] = []
-    """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
+    """More subscribers, typically requesters, to the messages that a revert is waiting or has ended."""
 
     _reject_reminders = model_validator(mode="before")(reject_reminders)
 

@@ -67,7 +67,7 @@ class UserPolicies:
             (
                 RESPONDER_OUTPUT,
                 self.responders,
-                "IAM policy to also scan, accept, ignore and request reverts.",
+                "IAM policy for on-call: view, scan, accept, ignore and request reverts.",
             ),
         ):
             cdk.CfnOutput(scope, output, key=output, value=policy.managed_policy_arn, description=text)

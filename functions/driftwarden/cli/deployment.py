@@ -84,8 +84,8 @@ def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **op
     Name a watched stack in any account and region, or a fleet. Without names, all watched stacks are scanned.
     To scan with your own credentials instead, use `drift`.
 
-    `status` shows the results at once. If the stack is in a fleet, a finding below critical alerts with the
-    fleet's next run. All other findings alert at once.
+    `status` shows the results at once, and critical findings alert at once. If you name a stack that
+    Driftwarden discovered by itself, its other findings alert with the next scheduled run.
     """
     from driftwarden.cli.commands.scan_now import scan_now
     from driftwarden.fleet.deployment import find_deployment

@@ -96,7 +96,7 @@ EXIT_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
     "drift": (
         "No drift. With --accept or --revert: success.",
         "Drift, or an error. With --accept or --revert: an error.",
-        "No drift, but a gap that you can fix. With --revert: drift remains.",
+        "Something could not be compared. With --revert: drift remains.",
     ),
     "keep": (
         "All selected findings are kept, or are already declared.",
@@ -108,7 +108,7 @@ EXIT_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
         "The deploy may overwrite an edit, or may fail because of one.",
         "The effect of the deploy could not be determined, or an error.",
     ),
-    "scan": ("No drift.", "Drift, or an error.", "No drift, but a gap that you can fix, or a skipped scan."),
+    "scan": ("No drift.", "Drift, or an error.", "Something could not be compared, or a scan was skipped."),
     "status": ("The findings were listed, even if there is drift.", "An error, or no deployment."),
 }
 """The meanings of the exit statuses 0, 1 and 2, by command path."""

@@ -159,8 +159,8 @@ def drift(redactor: Redactor, /, **options: Any) -> int:
     Name stacks, patterns such as 'Shop-*', or CDK construct paths. You can omit the name if there is only one
     stack. Nothing is changed unless you add --revert or --accept. Both print a plan and ask first.
 
-    In a CloudFormation stack, every finding counts as drift unless it is suppressed. In a cdkd stack, only
-    modified values, deleted resources and critical findings count, unless you add --strict.
+    In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
+    stack, only changed values, deleted resources and critical findings do, unless you add --strict.
     """
     from driftwarden.cli.commands.drift import run_drift
 

@@ -56,7 +56,7 @@ def revert() -> None:
 
 @revert.command()
 @click.argument("names", nargs=-1, required=True, metavar="ID...|[ACCOUNT/]STACK")
-@click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove its undeclared values.")
+@click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove what was added by hand.")
 @stack_region_option
 @source_option
 @reason_option

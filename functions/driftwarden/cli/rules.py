@@ -35,7 +35,7 @@ def rules() -> None:
 def show(redactor: Redactor, /, **options: Any) -> int:
     """Print the stored rule file.
 
-    Keep its last line when you edit it. `rules store` uses that line to detect someone else's change.
+    Do not delete its `driftwarden-version` comment. `rules store` uses it to detect someone else's change.
     """
     from driftwarden.cli.commands.rules import show_rules
 
@@ -83,8 +83,8 @@ def ignore(redactor: Redactor, /, **options: Any) -> int:
     """Add an ignore rule that hides a finding, now and later.
 
     It shows what the rule would hide, and asks first. The rule matches this resource, value and severity.
-    With --all-stacks, it matches every resource of the type. If the finding is a tag below high severity,
-    --all-stacks matches that tag on any resource, with any value.
+    With --all-stacks, it matches the same value on every resource of that type, such as all queues. For an
+    ordinary tag, --all-stacks matches that tag on resources of all types, whatever its value.
     """
     from driftwarden.cli.commands.ignore import run_ignore
 

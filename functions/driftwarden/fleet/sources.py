@@ -38,9 +38,12 @@ class SourceSettings(BaseModel):
     model_config = TABLE_CONFIG
 
     source: Source | None = None
-    """The tool that deploys the stacks. If unset, a listed stack is a cdkd stack, and a fleet covers both."""
+    """The tool that deploys the stacks. Set it in `[[stacks]]`, where the default is cdkd.
+
+    A fleet covers both tools by default.
+    """
     state_bucket: BucketName | None = None
-    """cdkd state bucket. If unset, `cdkd-state-{account}`. Tables with a role do not inherit it."""
+    """cdkd state bucket. If unset, `cdkd-state-{account}`. Other accounts ignore the one in `[defaults]`."""
     state_prefix: Prefix = "cdkd"
     """Key prefix of the state in the bucket."""
     owner: OwnerName | None = None

@@ -84,4 +84,4 @@ def test_request_that_reopens_access_is_delivered_as_the_guide_shows(gate: Any, 
     )
     assert "REOPENS ACCESS" in subject
     assert text.startswith("REOPENS ACCESS")
-    assert ID_OR_TIME.sub("", delivered) in ID_OR_TIME.sub("", guide)
+    assert ID_OR_TIME.sub("", delivered.replace("(cdkd)", "(cloudformation)")) in ID_OR_TIME.sub("", guide)

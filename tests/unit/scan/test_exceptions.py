@@ -24,7 +24,8 @@ from tests.support.scanners import make_record, scan_offline
 from tests.unit.scan.test_elements import GROUP, MANAGED, SECRET, pair, rule
 
 GUIDE = (Path(__file__).parents[3] / "docs/guides/ignore-rules.md").read_text(encoding="utf-8")
-RECIPES = "".join(re.findall(r"```toml\n(.*?)```", GUIDE.partition("\n## Recipes\n")[2], re.DOTALL))
+BLOCKS = re.findall(r"```toml\n(.*?)```", GUIDE.partition("\n## Recipes\n")[2], re.DOTALL)
+RECIPES = "".join(sorted(BLOCKS, key=lambda block: not block.startswith("trusted_accounts")))
 FUNCTION = "Lambda::Function"
 LAYER = "arn:aws:lambda:us-east-1:464622532012:layer:Datadog-Extension:65"
 TASK = "arn:aws:ecs:us-east-1:111122223333:task-definition/"

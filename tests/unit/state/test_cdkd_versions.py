@@ -29,6 +29,6 @@ def test_check_fails_for_a_new_or_missing_version(
     assert found.startswith(problem) if problem else not found
 
 
-def test_readme_names_the_versions() -> None:
-    readme = Path(__file__).parents[3] / "README.md"
-    assert f"state versions 1 to {NEWEST_VERSION}" in readme.read_text(encoding="utf-8")
+def test_documentation_names_the_versions() -> None:
+    page = Path(__file__).parents[3] / "docs/reference/cdkd.md"
+    assert f"state versions 1 to {NEWEST_VERSION}" in page.read_text(encoding="utf-8")
