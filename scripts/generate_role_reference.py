@@ -18,7 +18,7 @@ ROLES: Final = {
     "GateRecorderRole": "Recorder: records decisions",
     "GateExecutorRole": "Executor: reads approved plans, locks stacks and assumes the revert role",
     "ChangesWatcherRole": "Change watcher: reads events and invokes scanners",
-    "GateWriterRole": "Revert role: updates one resource per session",
+    "GateWriterRole": "Revert role: updates resources",
 }
 _HEADER: Final = """# IAM roles
 
@@ -45,9 +45,8 @@ def render_page(example: SynthesizedApp) -> str:
             holders[text].append(ROLES[prefix].partition(":")[0])
     lines = [_HEADER]
     for prefix, items in statements.items():
-        size = len(json.dumps(items, separators=(",", ":")))
         own = [f"- {text}" for text in map(_format_statement, items) if len(holders[text]) == 1]
-        lines += [f"## {ROLES[prefix]}", "", f"`{prefix}`, {size:,} characters.", "", *own, ""]
+        lines += [f"## {ROLES[prefix]}", "", f"Role `{prefix}`:", "", *own, ""]
     shared = [f"- **{', '.join(roles)}** {text}" for text, roles in holders.items() if len(roles) > 1]
     return "\n".join([*lines, "## Statements of several roles", "", *sorted(shared), ""])
 

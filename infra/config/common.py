@@ -19,7 +19,7 @@ from .grants import ReadGrants
 
 
 class CommonSettings(ReadGrants, SourceSettings):
-    """Settings of `[[stacks]]` and `[[fleets]]`. A value in `[defaults]` applies to tables without one."""
+    """Use these in any `[[stacks]]` or `[[fleets]]` table, or in `[defaults]` to set them for all tables."""
 
     state_kms_key_arn: KeyArn | None = None
     """Customer managed KMS key of cdkd's state bucket, if any. Omit it for stacks in other accounts."""

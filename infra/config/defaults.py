@@ -47,9 +47,9 @@ class DeploymentDefaults(CommonSettings):
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
     """Retention of the CloudWatch log groups."""
     metrics: Literal["stack", "deployment", "none"] = "none"
-    """Publish CloudWatch metrics for each `stack`, or for the `deployment` in each account and region.
+    """`stack` adds nine CloudWatch metrics for each stack, and `deployment` for each account and region.
 
-    Each set has nine metrics, and costs 2.70 USD a month.
+    Nine metrics cost 2.70 USD a month.
     """
     alarms: Literal["stack", "deployment"] = "stack"
     """Create two alarms per stack, or one set for the deployment."""

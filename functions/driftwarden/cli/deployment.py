@@ -51,8 +51,8 @@ def init(
 ) -> int:
     """Write a configuration file, from which `make deploy` creates a deployment.
 
-    Each stack that you name gets a scanner of its own. Without names, the file has one fleet for all stacks.
-    You do not need this command if you use the single template.
+    Without names, the deployment will watch all current and future stacks. With names, it will watch only
+    those, each with its own Lambda function. You do not need this command if you use the single template.
 
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
     value, and never overwrites a file.
@@ -81,11 +81,11 @@ def init(
 def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **options: Any) -> int:
     """Make the deployment scan now, and print the results.
 
-    Name a watched stack in any account and region, or a fleet. Without names, all watched stacks are scanned.
+    Name the stacks to scan, in any account and region. Without names, all watched stacks are scanned.
     To scan with your own credentials instead, use `drift`.
 
-    `status` shows the results at once, and critical findings alert at once. If you name a stack that
-    Driftwarden discovered by itself, its other findings alert with the next scheduled run.
+    `status` shows the results at once, and critical findings alert at once. If you name a stack, its less
+    severe findings can wait for the next scheduled scan before they alert.
     """
     from driftwarden.cli.commands.scan_now import scan_now
     from driftwarden.fleet.deployment import find_deployment

@@ -45,10 +45,11 @@ def pass_gate(command: Callable[..., int]) -> Callable[..., int]:
 
 @click.group()
 def revert() -> None:
-    """Revert drift through the approval gate.
+    """Undo edits after a second person approves.
 
-    One person requests a revert, and a second person approves its plan. The deployment then makes the writes.
-    It must allow reverts. To revert with your own credentials instead, use `drift --revert`.
+    One person requests a revert, and a second person approves its plan. Driftwarden then makes the writes.
+    This works only if you allowed reverts when you installed it. To revert with your own credentials instead,
+    use `drift --revert`.
 
     PLAN_ID is the id that `revert request` prints. The first 12 characters are enough.
     """

@@ -83,8 +83,8 @@ def ignore(redactor: Redactor, /, **options: Any) -> int:
     """Add an ignore rule that hides a finding, now and later.
 
     It shows what the rule would hide, and asks first. The rule matches this resource, value and severity.
-    With --all-stacks, it matches the same value on every resource of that type, such as all queues. For an
-    ordinary tag, --all-stacks matches that tag on resources of all types, whatever its value.
+    With --all-stacks, it matches the same value on every resource of that type, such as all queues. For a
+    tag that is rated low or medium, it matches that tag on resources of all types, with any value.
     """
     from driftwarden.cli.commands.ignore import run_ignore
 

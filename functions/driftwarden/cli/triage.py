@@ -78,8 +78,8 @@ def status(redactor: Redactor, /, *, as_json: bool, output_format: str | None, *
     """List the open findings of all watched stacks.
 
     It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
-    construct paths, finding ids or account ids. --verbose adds the gaps, the stacks without drift, and the
-    stacks that are not watched.
+    construct paths, finding ids or account ids. --verbose adds the values that could not be compared, the
+    stacks without drift, and the stacks that are not watched.
     """
     from driftwarden.cli.commands.status import print_status
 
