@@ -82,7 +82,7 @@ class DeploymentDefaults(CommonSettings):
     approval_subscriptions: list[Subscriber] = []
     """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
     outcome_subscriptions: list[Subscriber] = []
-    """More subscribers, typically requesters, to the messages that a revert is waiting or has ended."""
+    """More recipients, such as the requesters, who are told when a revert is delayed or has ended."""
 
     _reject_reminders = model_validator(mode="before")(reject_reminders)
 

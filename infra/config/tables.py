@@ -100,7 +100,7 @@ class WatchedStack(StackTable):
     role_arn: RoleArn | None = None
     """Role to assume to read state and resources in another account."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
-    """Restrict the scanner's role to reading these types."""
+    """Limit the roles that scan and revert this stack to these resource types."""
     revert_role_arn: RoleArn | None = None
     """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
     state_file: str | None = None

@@ -68,7 +68,7 @@ stack_regions_option = click.option(
     multiple=True,
     metavar="REGION",
     callback=check_regions,
-    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION. For cdkd: any region.",
+    help="Region of the stacks, or `all`; may be repeated. Default: AWS_REGION, or all regions for cdkd.",
 )
 
 account_option = click.option(

@@ -43,7 +43,7 @@ class SourceSettings(BaseModel):
     A fleet covers both tools by default.
     """
     state_bucket: BucketName | None = None
-    """cdkd state bucket. If unset, `cdkd-state-{account}`. Member accounts ignore it in `[defaults]`."""
+    """cdkd state bucket. If unset, `cdkd-state-{account}`. A default applies only in the hub account."""
     state_prefix: Prefix = "cdkd"
     """Key prefix of the state in the bucket."""
     owner: OwnerName | None = None
