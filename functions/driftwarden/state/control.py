@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import cache, partial
 from typing import Final
@@ -144,7 +144,9 @@ class ControlStore:
 
     def check_can_accept(self, state: StackState) -> None:
         """Raise now what `add_acceptances` would raise for a missing bucket or permission, or a held lock."""
-        with self.lock(state.ref, LockOperation.ACCEPT):
+        # cdkd's lock would block a deploy, and cdkd writes nothing before the confirmation.
+        is_cdkd = self.kind is SourceKind.CDKD
+        with nullcontext() if is_cdkd else self.lock(state.ref, LockOperation.ACCEPT):
             fetch_replaceable(self.bucket, self._keys.build_acceptances_key(state.ref))
 
     def add_acceptances(
