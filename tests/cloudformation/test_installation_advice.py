@@ -37,7 +37,7 @@ COMMANDS = (
         ),
         (Installation.CONFIG_FILE, '"a:GetC"]` in watched-stacks.toml, then run `make deploy`'),
         (Installation.CDK_APP, "constructs, then deploy the CDK app that contains Driftwarden"),
-        (Installation.NONE, "Grant a:GetB, a:GetC"),
+        (Installation.NONE, 'role, that setting is `extra_read_actions = ["a:GetB", "a:GetC"]`'),
     ],
 )
 def test_denial_names_what_the_installation_has(

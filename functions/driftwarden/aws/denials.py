@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable
 from typing import Final
@@ -41,8 +42,13 @@ def find_denied_resource(message: str) -> str:
 
 
 def format_config_advice(name: str, values: Iterable[str]) -> str:
-    """Advise adding values to a list setting. Returns a lower-case clause, or "" outside a deployment."""
-    return get_installation().advise_additions({name: values})
+    """Advise adding values to a list setting of the scanners. Returns a lower-case clause.
+
+    The CLI names the setting too, because `--role-arn` may have given it a scanner's reader role.
+    """
+    listed = list(values)
+    fallback = f"if the caller is a scanner's role, that setting is `{name} = {json.dumps(listed)}`"
+    return get_installation().advise_additions({name: listed}) or fallback
 
 
 def format_key_advice(key_arn: str) -> str:

@@ -186,7 +186,7 @@ def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_
     if not _is_denied_asset(error):
         return Gap(path=_CODE, reason=reason, fixable=_can_retry(error))
     bucket = record.properties["Code"]["S3Bucket"]
-    advice = format_config_advice("asset_buckets", [bucket]) or f"allow s3:GetObject on {bucket}"
+    advice = f"allow s3:GetObject on {bucket}; {format_config_advice('asset_buckets', [bucket])}"
     reason += f"; {_MODIFIED_REASON if is_watched and check.was_modified else ''}{advice}"
     return Gap(path=_CODE, reason=reason, fixable=check.was_modified or not is_watched)
 
