@@ -263,7 +263,10 @@ class TestRoles:
             (":sqs:", []),
             (
                 "ReportsBucket",
-                ["s3:GetObject", "s3:GetObjectVersion", "s3:ListBucket", "s3:PutObject", "s3:DeleteObject"],
+                [
+                    *("s3:GetObject", "s3:GetObjectVersion", "s3:ListBucket", "s3:ListBucketVersions"),
+                    *("s3:PutObject", "s3:DeleteObject"),
+                ],
             ),
             ("EncryptionKey", ["kms:Decrypt", "kms:GenerateDataKey"]),
         ],

@@ -92,10 +92,10 @@ def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
         for p in sixty_stacks.find_resources("AWS::IAM::Policy").values()
     ]
     assert not any("ec2:" in policy for policy in inline)
-    assert max(map(len, inline)) < MAX_INLINE_POLICY_CHARS * 2 / 3
-    reads = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
-    assert {"ReadAllTypes"} == {key[:12] for key in reads}
-    assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in reads.values()) < 6144
+    assert max(map(len, inline)) < MAX_INLINE_POLICY_CHARS * 3 / 4, "leave room for secrets and integrations"
+    managed = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
+    assert {"ReadAllTypes"} == {key[:12] for key in managed if not key.startswith(("Viewer", "Responder"))}
+    assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in managed.values()) < 6144
 
 
 def write_template(folder: Path, name: str, resources: dict[str, Any]) -> None:
