@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
@@ -108,7 +108,11 @@ def test_fleet_run_of_any_release_can_be_redriven(fleet: FleetHarness, release: 
         "run", {k: v for k, v in read_bucket(fleet.harness).items() if k.endswith("/stacks.jsonl")}
     )
     (events,) = load_objects(release, "run").values()
-    fleet.harness.invoke(json.loads(events))
+    event = json.loads(events)
+    if "deadline" in event:
+        # The recorded deadline has passed, and a late event is left to the next run.
+        event["deadline"] = format_timestamp(datetime.now(UTC) + timedelta(hours=1))
+    fleet.harness.invoke(event)
     assert fleet.run_step("summarize")["totals"]["byLevel"]["good"] == 1
 
 
