@@ -172,7 +172,7 @@ schemas: .venv/.stamp
 	@$(PY) -m driftwarden.reports.document
 	@$(PY) -m driftwarden.notifications.sinks.eventbridge
 	@$(PY) -m driftwarden.fleet.report
-	@$(PY) -m driftwarden.reports.history.event
+	@$(PY) -m driftwarden.findings.event
 	@$(PY) -m driftwarden.remediation.approval.documents
 
 # Each step is a separate run, so that .venv gets the new versions before anything is generated.

@@ -15,6 +15,14 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.alert_policy import (
+    FLEET_INTERVALS,
+    ReminderIntervals,
+    ReminderPeriod,
+    get_fleet_interval,
+    iter_reminders,
+)
+from driftwarden.findings.model import FindingHistory, FindingState
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport, StackRow
@@ -24,14 +32,6 @@ from driftwarden.notifications.grouping import Message, group_updates
 from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.alert_policy import (
-    FLEET_INTERVALS,
-    ReminderIntervals,
-    ReminderPeriod,
-    get_fleet_interval,
-    iter_reminders,
-)
-from driftwarden.reports.history.model import FindingHistory, FindingState
 from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path, parse_stack_key
 
 _MAX_WORKERS: Final = 16

@@ -15,10 +15,10 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
 from driftwarden.reports.display import format_levels
-from driftwarden.reports.history.rules import RuleRecord
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.state.control import open_control_store
 from runtime.function import logger, redactor, report_missing_subscriber

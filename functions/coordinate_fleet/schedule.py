@@ -16,13 +16,13 @@ from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.schedule import is_scan_due
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.inventory import FleetMember, InventoryChanges, StackInventory, interleave
 from driftwarden.fleet.marks import RegionMarks, list_marked_services
 from driftwarden.fleet.report import StackRow, mark_not_scanned
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.rules import RuleRecord
-from driftwarden.reports.history.schedule import is_scan_due
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.event_sources import get_source_region, is_global_source

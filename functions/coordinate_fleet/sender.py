@@ -13,6 +13,14 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import NoSubscriber, PublishError, summarize_error
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
+from driftwarden.findings.alert_policy import (
+    AlertableChanges,
+    find_unsent_changes,
+    mark_sending,
+    mark_sent,
+)
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.store import VersionedHistory, load_history, update_history
 from driftwarden.notifications.alert.grouped import FleetContext, build_grouped_alert
 from driftwarden.notifications.alert.message import Alert, AlertContext, build_alert
 from driftwarden.notifications.causes import Update, list_updates, select_changes
@@ -20,14 +28,6 @@ from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.sinks.chat import build_chat_message, build_fleet_message
 from driftwarden.notifications.sinks.sns import publish_to_chat, publish_to_owner
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import (
-    AlertableChanges,
-    find_unsent_changes,
-    mark_sending,
-    mark_sent,
-)
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
 from driftwarden.reports.storage.keys import build_fleet_key, build_report_key
 from runtime.function import logger, redactor, report_missing_subscriber
 

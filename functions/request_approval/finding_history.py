@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnknownPlan
+from driftwarden.findings.lifecycle import mark_reverted
+from driftwarden.findings.store import load_history, update_history
 from driftwarden.remediation.approval.documents import RunOutcome, RunStatus, VerificationStatus
 from driftwarden.remediation.approval.event_log import log_outcome
 from driftwarden.remediation.plan_models import RevertStatus
-from driftwarden.reports.history.lifecycle import mark_reverted
-from driftwarden.reports.history.store import load_history, update_history
 from runtime.function import logger
 from runtime.gate import GateEnvironment
 

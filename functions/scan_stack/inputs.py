@@ -10,8 +10,8 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.evidence import Observation
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model import DeletedResource, ResourceState
-from driftwarden.reports.history.evidence import ScanInputs
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.findings.evidence import ScanInputs
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 from driftwarden.core.errors import DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.exit_codes import combine_exit_codes
 from driftwarden.core.model import StackId, StackRef
-from driftwarden.reports.history.store import load_history, update_history
+from driftwarden.findings.store import load_history, update_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.schema import RESOURCES_MAP
 from driftwarden.state.source import StackSource

@@ -11,10 +11,10 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId, StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.findings.schedule import MAX_QUIET_SCANS
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.schedule import MAX_QUIET_SCANS
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan

@@ -15,7 +15,7 @@ from driftwarden.core.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.model import StackRef, StackState, StateOrigin
 from driftwarden.core.rule_file import RuleFile
 from driftwarden.core.unconfirmed import UnconfirmedRevert
-from driftwarden.reports.history.model import FindingEnd
+from driftwarden.findings.model import FindingEnd
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter

@@ -8,11 +8,11 @@ from datetime import UTC, datetime
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.alert_policy import ReminderIntervals
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.alert_policy import ReminderIntervals
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import build_corrupt_prefix
 from driftwarden.state.control import ControlStore, open_control_store
 from runtime.function import ScannerEnvironment, logger, redactor, report_missing_subscriber

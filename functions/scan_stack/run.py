@@ -14,14 +14,14 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
 from driftwarden.core.model import SeverityLevel, StackRef, StackState
+from driftwarden.findings.alert_policy import NO_REMINDERS
+from driftwarden.findings.evidence import ScanInputs
+from driftwarden.findings.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import Notice, ScanMetadata, ScannerInfo, ScanReport
-from driftwarden.reports.history.alert_policy import NO_REMINDERS
-from driftwarden.reports.history.evidence import ScanInputs
 from driftwarden.reports.storage.keys import build_corrupt_prefix
-from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.function import (

@@ -18,7 +18,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.reports.history.schedule import SLOTS_PER_REGION
+from driftwarden.findings.schedule import SLOTS_PER_REGION
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.change_events.resource_index import build_resource_index

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.reports.history.store import load_history
+from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.cloudformation.conftest import REGION, UNKNOWN_VALUE, Account

@@ -16,8 +16,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
+from driftwarden.findings.model import SCAN_FAILURE_ID
 from driftwarden.remediation.approval.client import ApprovalClient
-from driftwarden.reports.history.model import SCAN_FAILURE_ID
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.cloudformation.conftest import QUEUE, REGION, SHOP, Account

@@ -456,7 +456,7 @@ class TestAlerts:
     ) -> None:
         fleet.run()
         fleet.run_step("summarize")
-        monkeypatch.setattr("driftwarden.reports.history.store.get_versioned", _fail_publish)
+        monkeypatch.setattr("driftwarden.findings.store.get_versioned", _fail_publish)
         assert fleet.run_step("summarize")["totals"]["notScanned"] == 0
 
 

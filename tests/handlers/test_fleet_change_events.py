@@ -17,7 +17,7 @@ import process_change_events.routing
 import scan_stack.pipeline
 from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.reports.history.schedule import MAX_QUIET_SCANS
+from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from tests.handlers.conftest import build_state_key
 from tests.handlers.test_coordinate_fleet import (
     ACCOUNTS,

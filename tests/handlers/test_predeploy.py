@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.reports.history.model import END_REASONS, FindingState
+from driftwarden.findings.model import END_REASONS, FindingState
 from tests.handlers.shop_stack import ShopStack, deploy, edit, queue, run, shop
 from tests.support.assembly import get_verdicts, write_assembly
 

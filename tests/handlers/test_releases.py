@@ -14,6 +14,10 @@ from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.scan_lease import _StoredLease
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport
@@ -21,13 +25,9 @@ from driftwarden.notifications.account_access import AccountAccessTracker, _Aler
 from driftwarden.notifications.bursts import BurstRecord
 from driftwarden.remediation.approval.documents import DOCUMENT_MODELS
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.event import FindingEvent
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.rules import RuleRecord
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.reports.storage.scan_lease import _StoredLease
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument

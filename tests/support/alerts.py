@@ -8,14 +8,14 @@ from typing import Any
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
+from driftwarden.findings.alert_policy import find_alertable_changes
+from driftwarden.findings.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import FindingEnd, FindingHistory, FindingState
+from driftwarden.findings.store import load_history
 from driftwarden.notifications.alert.message import Alert, AlertContext, build_alert
 from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import find_alertable_changes
-from driftwarden.reports.history.evidence import ScanEvidence, ScanInputs
-from driftwarden.reports.history.lifecycle import apply_scan
-from driftwarden.reports.history.model import FindingEnd, FindingHistory, FindingState
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.s3 import ReportBucket
 
 

@@ -26,8 +26,8 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import FindingState, TrackedFinding
+from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluation import StackEvaluator
 from driftwarden.scan.open_findings.checker import OpenFindingChecker

@@ -16,13 +16,13 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, StackRef
+from driftwarden.findings.model import FindingHistory
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
 from tests.support.report_builders import REF, ScannedResource, make_report, make_resource
-from tests.unit.reports.timelines import Factory, ScanTimeline
+from tests.unit.findings.timelines import Factory, ScanTimeline
 
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 

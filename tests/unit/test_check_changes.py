@@ -31,7 +31,7 @@ def test_listed_packages_and_suites_exist() -> None:
 @pytest.mark.parametrize(
     ("module", "test"),
     [
-        ("reports/history/evidence.py", "handlers/alerts/test_alert_sequences.py"),
+        ("findings/evidence.py", "handlers/alerts/test_alert_sequences.py"),
         ("scan/snapshots/deployments.py", "handlers/test_deploys.py"),
         ("compare/severity/rules/network.py", "registry/test_severity_rules.py"),
     ],

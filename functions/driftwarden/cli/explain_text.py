@@ -16,9 +16,9 @@ from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, SourceKind
+from driftwarden.findings.model import FindingHistory, TrackedFinding
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
-from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from driftwarden.reports.next_steps import NextStep, StackCommands
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.text import format_report

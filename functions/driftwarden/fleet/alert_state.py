@@ -11,8 +11,8 @@ from pydantic import Field
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.versioned import VersionedModel
+from driftwarden.findings.alert_policy import FLEET_INTERVALS, ReminderPeriod
 from driftwarden.fleet.inventory import StackInventory
-from driftwarden.reports.history.alert_policy import FLEET_INTERVALS, ReminderPeriod
 from driftwarden.reports.storage.keys import build_stack_path
 
 

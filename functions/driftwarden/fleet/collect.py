@@ -20,6 +20,10 @@ from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import (
     FleetReport,
@@ -30,10 +34,6 @@ from driftwarden.fleet.report import (
     build_unscanned_row,
     mark_not_scanned,
 )
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.lifecycle import apply_scan
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket

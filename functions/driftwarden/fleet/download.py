@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.core.finding_ids import compute_finding_key
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.reports.formats import html
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -52,6 +52,11 @@ def _write_stack_page(reports: ReportBucket, directory: Path, row: StackRow) -> 
     # Stack names are untrusted, and repeat across accounts and regions.
     name = re.sub(r"[^A-Za-z0-9-]", "_", row.stack)[:_MAX_NAME_LENGTH]
     path = f"stacks/{name}-{compute_finding_key(row.stack_id)[:12]}.html"
-    findings = load_history(reports, row.stack_id).history.open_findings
-    (directory / path).write_bytes(html.render([last], index_url="../index.html", open_findings=findings))
+    history, shown = load_history(reports, row.stack_id).history, set(map(last.get_key, last.findings))
+    others = [
+        (f"{finding.level}: {finding.logical_id}, {finding.description}", history.get_id(finding))
+        for finding in history.open_findings
+        if finding.type and finding.key not in shown
+    ]
+    (directory / path).write_bytes(html.render([last], index_url="../index.html", other_findings=others))
     return path

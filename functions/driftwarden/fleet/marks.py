@@ -16,7 +16,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_precise_timestamp, format_timestamp, parse_timestamp
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.versioned import ExtensibleModel
-from driftwarden.reports.history.model import EVENT_HISTORY_LAG
+from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.scan.attribution.operations import is_configuration_change
 from driftwarden.scan.event_history import ALL_WRITES, EventHistoryError, EventPager
 from driftwarden.scan.event_sources import get_source_region, list_written_sources

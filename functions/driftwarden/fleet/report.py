@@ -19,16 +19,16 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
-from driftwarden.reports.display import format_suppression
-from driftwarden.reports.document import ScannerInfo, ToolInfo
-from driftwarden.reports.history.alert_policy import ReminderPeriod, find_unsent_changes, iter_reminders
-from driftwarden.reports.history.model import (
+from driftwarden.findings.alert_policy import ReminderPeriod, find_unsent_changes, iter_reminders
+from driftwarden.findings.model import (
     SCAN_FAILURE_ID,
     FindingHistory,
     FindingState,
     LastScan,
     TrackedFinding,
 )
+from driftwarden.reports.display import format_suppression
+from driftwarden.reports.document import ScannerInfo, ToolInfo
 from driftwarden.reports.storage.keys import build_html_key, build_report_key
 from driftwarden.version import __version__
 

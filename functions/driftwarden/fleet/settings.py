@@ -9,7 +9,7 @@ from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SourceKind
 from driftwarden.core.settings import Source
-from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
+from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 
 SETTINGS_ENV_VAR: Final = "SCANNER_SETTINGS"
 """A JSON object with the `ScannerSettings` of each fleet by name, or of a listed stack under the key ""."""

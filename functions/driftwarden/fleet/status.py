@@ -13,6 +13,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.findings.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name
 from driftwarden.fleet.listing import StackListing, list_source_stacks
@@ -24,7 +25,6 @@ from driftwarden.fleet.report import (
     UnwatchedItem,
 )
 from driftwarden.fleet.sources import StateSource
-from driftwarden.reports.history.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
 

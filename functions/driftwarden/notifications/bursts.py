@@ -18,9 +18,9 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.findings.alert_policy import AlertableChanges
+from driftwarden.findings.model import FindingHistory
 from driftwarden.notifications.causes import Update, list_updates
-from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.keys import BURSTS, build_fleet_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -9,14 +9,14 @@ from typing import NamedTuple
 
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.document import Notice
-from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import (
+from driftwarden.findings.alert_policy import AlertableChanges
+from driftwarden.findings.model import (
     SCAN_FAILURE_ID,
     SUPPRESSED_STATES,
     FindingHistory,
     TrackedFinding,
 )
+from driftwarden.reports.document import Notice
 
 
 class Cause(NamedTuple):

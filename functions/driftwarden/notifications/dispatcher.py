@@ -9,6 +9,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.findings.model import FindingHistory
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.failure_alert import (
     build_failure_alert,
@@ -21,7 +22,6 @@ from driftwarden.notifications.sinks.chat import build_chat_message
 from driftwarden.notifications.sinks.sns import publish_alert, publish_to_chat
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
 

@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias, TypeVar
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, NoSubscriber, PublishError
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.formats import FORMATS
-from driftwarden.reports.history.alert_policy import (
+from driftwarden.findings.alert_policy import (
     REMINDER_INTERVALS,
     AlertableChanges,
     ReminderIntervals,
@@ -22,8 +20,8 @@ from driftwarden.reports.history.alert_policy import (
     mark_sent,
     track_deferral,
 )
-from driftwarden.reports.history.evidence import ScanEvidence, ScanInputs
-from driftwarden.reports.history.lifecycle import (
+from driftwarden.findings.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.lifecycle import (
     apply_attributions,
     apply_scan,
     close_if_destroyed,
@@ -31,16 +29,18 @@ from driftwarden.reports.history.lifecycle import (
     list_unattributed,
     restore_findings,
 )
-from driftwarden.reports.history.log import write_events
-from driftwarden.reports.history.model import (
+from driftwarden.findings.log import write_events
+from driftwarden.findings.model import (
     NOTHING_UNSAVED,
     SCAN_FAILURE_ID,
     FindingHistory,
     TrackedFinding,
     UnsavedUpdates,
 )
-from driftwarden.reports.history.outbox import queue_events
-from driftwarden.reports.history.store import VersionedHistory, load_history, update_history
+from driftwarden.findings.outbox import queue_events
+from driftwarden.findings.store import VersionedHistory, load_history, update_history
+from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.storage.keys import SCAN_LOG
 from driftwarden.reports.storage.latest import check_latest_report
 from driftwarden.reports.storage.location import ReportLocation

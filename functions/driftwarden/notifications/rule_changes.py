@@ -20,10 +20,10 @@ from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rule_file import RuleFile
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.alert_policy import REMINDER_INTERVALS
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.alert_policy import REMINDER_INTERVALS
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.rules import RuleRecord, describe_rule, identify_rule
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_rule_record_key

@@ -1,1 +1,1 @@
-"""Scan report models and output formats."""
+"""The report of one scan: its model, output formats and storage."""

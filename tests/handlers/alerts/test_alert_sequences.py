@@ -19,8 +19,8 @@ from hypothesis.stateful import (
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model import FindingHistory
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import FindingHistory
 from tests.handlers.alerts.memory_aws import MANAGED, RULES
 from tests.handlers.alerts.watched_stack import (
     HISTORY,

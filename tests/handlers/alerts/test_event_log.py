@@ -13,7 +13,7 @@ import jsonschema
 import pytest
 
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.reports.history import event
+from driftwarden.findings import event
 from driftwarden.scan.attribution.attributor import Attributor
 from tests.handlers.alerts.watched_stack import (
     HISTORY,

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.reports.history.model import FindingHistory, TrackedFinding
+from driftwarden.findings.model import FindingHistory, TrackedFinding
 from tests.handlers.alerts.memory_aws import MANAGED, build_policy
 from tests.handlers.alerts.watched_stack import (
     HIDDEN,

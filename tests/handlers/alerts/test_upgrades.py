@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.versioned import VersionedModel
+from driftwarden.findings.model import FindingHistory
 from driftwarden.notifications.bursts import BurstRecord
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument

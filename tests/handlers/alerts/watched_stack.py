@@ -20,8 +20,8 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.property_paths import iter_leaves
-from driftwarden.reports.history.lifecycle import mark_reverted
-from driftwarden.reports.history.store import load_history, update_history
+from driftwarden.findings.lifecycle import mark_reverted
+from driftwarden.findings.store import load_history, update_history
 from driftwarden.reports.storage import keys
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_declaration

@@ -28,7 +28,7 @@ from tests.support.report_fixtures import (
     redactor,
     timeline,
 )
-from tests.unit.reports.timelines import START
+from tests.unit.findings.timelines import START
 
 __all__ = [
     "destinations",

@@ -23,7 +23,7 @@ from driftwarden.secrets.redact import Redactor
 from tests.support.alerts import build_first_alert
 from tests.support.commands import extract_commands
 from tests.support.report_builders import ScannedResource
-from tests.unit.reports.timelines import ScanTimeline
+from tests.unit.findings.timelines import ScanTimeline
 
 Factory = Callable[..., Any]
 SNS_LIMIT = 262_144

@@ -9,9 +9,9 @@ from typing import Any
 
 import jsonschema
 
+from tests.unit.findings.timelines import make_clean, make_critical, make_drifted
 from tests.unit.notifications.conftest import SinkHarness
 from tests.unit.reports.formats.conftest import HOSTILE_TEXT
-from tests.unit.reports.timelines import make_clean, make_critical, make_drifted
 
 SCHEMA = json.loads(Path(__file__).with_name("custom_notification.json").read_text())
 

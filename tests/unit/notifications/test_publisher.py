@@ -14,10 +14,10 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
+from driftwarden.findings import store as history_store
 from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.scan.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor

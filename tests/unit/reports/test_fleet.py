@@ -11,6 +11,9 @@ import pytest
 
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.model import SeverityLevel, StackId, StackRef
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import FindingHistory
 from driftwarden.fleet import page as fleet_pages
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
@@ -24,16 +27,7 @@ from driftwarden.fleet.report import (
     render_schema,
 )
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.lifecycle import apply_scan
-from driftwarden.reports.history.model import FindingHistory
-from tests.unit.reports.html_assertions import (
-    ParsedPage,
-    assert_accessible,
-    assert_self_contained,
-    assert_strict_csp,
-)
-from tests.unit.reports.timelines import (
+from tests.unit.findings.timelines import (
     HOUR,
     START,
     Factory,
@@ -42,6 +36,12 @@ from tests.unit.reports.timelines import (
     make_critical,
     make_drifted,
     make_unread,
+)
+from tests.unit.reports.html_assertions import (
+    ParsedPage,
+    assert_accessible,
+    assert_self_contained,
+    assert_strict_csp,
 )
 
 NOW = START + timedelta(days=1)

@@ -13,11 +13,11 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import StackRef
+from driftwarden.findings import store as history_store
+from driftwarden.findings.scan_lease import LeaseAcquired, acquire_lease, release_lease
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_alert, publish_to_owner
-from driftwarden.reports.history import store as history_store
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.reports.storage.scan_lease import LeaseAcquired, acquire_lease, release_lease
 from tests.support.report_builders import ScannedResource
 
 Factory = Callable[..., Any]

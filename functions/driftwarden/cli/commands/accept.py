@@ -22,9 +22,9 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.findings.evidence import digest_live_value
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.remediation.proposal import AcceptanceProposal, AcceptanceRequest, propose_acceptance
-from driftwarden.reports.history.evidence import digest_live_value
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry

@@ -23,6 +23,7 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, format_stack_name
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 from driftwarden.fleet.deployment import (
     Deployment,
     FleetScanTarget,
@@ -31,7 +32,6 @@ from driftwarden.fleet.deployment import (
     find_deployment,
 )
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.schedule import FULL_SCAN_INTERVAL
 from driftwarden.reports.storage.keys import LATEST
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.resources.schema import get_schema_date

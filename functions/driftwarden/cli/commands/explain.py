@@ -25,10 +25,10 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import NotComparedCause, StackId, StackRef
+from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.next_steps import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket

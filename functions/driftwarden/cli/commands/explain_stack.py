@@ -14,13 +14,13 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.timestamps import format_age, format_timestamp, parse_timestamp
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackId
+from driftwarden.findings.alert_reasons import AlertSender, explain_alerts
+from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.fleet.watched import StackQuery, WatchedStacks
-from driftwarden.reports.history.alert_reasons import AlertSender, explain_alerts
-from driftwarden.reports.history.model import FindingHistory
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES, build_fleet_key, build_stack_path
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store

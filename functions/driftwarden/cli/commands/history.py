@@ -11,13 +11,13 @@ from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.table import format_table
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import StackId
+from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.log import LogObject, list_log
+from driftwarden.findings.model import END_REASONS, FindingState
+from driftwarden.findings.outbox import queue_events
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.filters import StackFilter
-from driftwarden.reports.history.event import FindingEvent
-from driftwarden.reports.history.log import LogObject, list_log
-from driftwarden.reports.history.model import END_REASONS, FindingState
-from driftwarden.reports.history.outbox import queue_events
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 

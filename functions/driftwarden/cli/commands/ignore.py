@@ -24,9 +24,9 @@ from driftwarden.core.ignore_rules import IgnoreRule
 from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackId
 from driftwarden.core.rule_file import parse_rule_file
 from driftwarden.core.value_patterns import iter_matches
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.store import load_history
 from driftwarden.reports.display import format_difference, format_levels
-from driftwarden.reports.history.model import FindingState, TrackedFinding
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.rule_text import format_ignore_rule, remove_ignore_rules
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_report_at

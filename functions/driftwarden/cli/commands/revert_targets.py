@@ -10,9 +10,9 @@ from driftwarden.core.construct_paths import contains_construct, is_construct_pa
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.model import StackId
+from driftwarden.findings.store import load_history
 from driftwarden.remediation.approval.client import ApprovalClient
 from driftwarden.remediation.approval.notification_fields import build_stack_fields
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.selection import search_stacks

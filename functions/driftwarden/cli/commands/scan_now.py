@@ -22,12 +22,12 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.alert_policy import find_unsent_changes
+from driftwarden.findings.store import load_history
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.scanners import get_stack_scanner, invoke_scanner
 from driftwarden.fleet.watched import StackQuery, WatchedStacks
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import find_unsent_changes
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES, build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.text import format_report

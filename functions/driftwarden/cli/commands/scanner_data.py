@@ -11,8 +11,8 @@ from typing import Any
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.errors import ConfigurationError, PublishError, StateError
 from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.store import load_history
 from driftwarden.reports.document import ScannerInfo
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket

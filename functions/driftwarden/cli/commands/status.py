@@ -17,6 +17,7 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.event import FindingEvent
 from driftwarden.fleet.download import download_pages
 from driftwarden.fleet.filters import StackFilter
 from driftwarden.fleet.page import render_fleet_page
@@ -25,7 +26,6 @@ from driftwarden.fleet.sources import StateSource
 from driftwarden.fleet.status import EstateStatus, check_account, find_unused_rules, load_status
 from driftwarden.remediation.approval.event_log import list_open_requests
 from driftwarden.reports.formats.csv import render_table
-from driftwarden.reports.history.event import FindingEvent
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _FIRST_COLUMNS: Final = ("severity", "id", "age", "status", "account", "region", "stack", "finding")

@@ -9,9 +9,9 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import find_stack, is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
+from driftwarden.findings.model import FindingHistory, TrackedFinding
+from driftwarden.findings.store import load_history
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import FindingHistory, TrackedFinding
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_latest_report, load_report_at
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -11,11 +11,11 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.redacted import NO_VALUE
+from driftwarden.findings.alert_policy import AlertableChanges
+from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.notifications.alert.summary import AlertSummary
 from driftwarden.reports.display import SIDES, get_sides, sort_findings, summarize_children
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.records import dump_record
 from driftwarden.reports.storage.location import ReportLocation

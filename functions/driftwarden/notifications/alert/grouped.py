@@ -21,6 +21,7 @@ from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingHistory
 from driftwarden.notifications.alert.content import build_finding_fields
 from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, format_subject
 from driftwarden.notifications.alert.summary import Headline
@@ -29,7 +30,6 @@ from driftwarden.notifications.causes import Cause, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingHistory
 from driftwarden.reports.sentence import remove_details
 from driftwarden.reports.storage.location import ReportLocation
 

@@ -20,10 +20,10 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.installation import get_installation
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.alert_policy import AlertableChanges
+from driftwarden.findings.model import COVERAGE_GAP_ID, SUPPRESSED_STATES, FindingState, TrackedFinding
 from driftwarden.reports.display import format_levels, sort_findings
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, SUPPRESSED_STATES, FindingState, TrackedFinding
 from driftwarden.reports.next_steps import NextStep, StackCommands
 from driftwarden.reports.sentence import remove_details, summarize_finding
 

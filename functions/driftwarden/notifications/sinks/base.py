@@ -9,9 +9,9 @@ from typing import Final, Protocol
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.findings.model import FindingHistory
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 

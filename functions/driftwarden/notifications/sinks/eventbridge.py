@@ -19,10 +19,10 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.findings.model import SCAN_FAILURE_ID
 from driftwarden.notifications.sinks.updates import FindingUpdate, UpdateKind
 from driftwarden.reports.display import format_difference
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import SCAN_FAILURE_ID
 from driftwarden.reports.records import StoredActor
 from driftwarden.reports.storage.location import ReportLocation
 

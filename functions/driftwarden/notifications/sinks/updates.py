@@ -14,8 +14,8 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_printed_path
 from driftwarden.core.model import Severity
 from driftwarden.core.redacted import PrintedPath
+from driftwarden.findings.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 
 UpdateKind: TypeAlias = Literal["new", "changed", "accepted", "resolved"]
 Fingerprints: TypeAlias = Mapping[str, str]

@@ -14,6 +14,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.store import load_history
 from driftwarden.remediation.approval import keys
 from driftwarden.remediation.approval.documents import (
     PLAN_ID_PATTERN,
@@ -28,7 +29,6 @@ from driftwarden.remediation.approval.expiry import EndedFindings
 from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
 from driftwarden.remediation.digest import compute_digest
 from driftwarden.remediation.plan_models import PlanContent
-from driftwarden.reports.history.store import load_history
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -8,11 +8,11 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.findings.event import EventType, FindingEvent, format_event
+from driftwarden.findings.log import list_log, write_events
 from driftwarden.remediation.approval.documents import ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.remediation.approval.keys import build_run_name
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
-from driftwarden.reports.history.event import EventType, FindingEvent, format_event
-from driftwarden.reports.history.log import list_log, write_events
 from driftwarden.reports.storage.keys import GATE_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 

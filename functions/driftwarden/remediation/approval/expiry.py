@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from driftwarden.findings.model import FindingHistory
 from driftwarden.remediation.plan_models import PlanContent
-from driftwarden.reports.history.model import FindingHistory
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,6 @@ from driftwarden.reports.display import (
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.value_diff import format_diff_side
-from driftwarden.reports.history.model import FindingState, TrackedFinding
 from driftwarden.reports.next_steps import StackCommands
 from driftwarden.reports.sentence import remove_details, summarize_finding
 
@@ -37,29 +36,24 @@ _EXPECTED_LABELS: Final = {
 
 
 def render(
-    scans: Sequence[ScanReport], *, index_url: str = "", open_findings: Sequence[TrackedFinding] = ()
+    scans: Sequence[ScanReport], *, index_url: str = "", other_findings: Sequence[tuple[str, str]] = ()
 ) -> bytes:
     """Render all stacks as one HTML page.
 
     Args:
         scans: The redacted results.
         index_url: Target of the link back to the index page, if there is one.
-        open_findings: Findings from the history. Those that the scans do not show are listed separately.
+        other_findings: The description and id of each open finding that the scans do not show.
     """
     from driftwarden.reports.html_page import render_page
 
     findings = [finding for scan in scans for finding in sort_findings(scan.findings)]
     counts = Counter(finding.severity.level for finding in findings)
     first = scans[0] if scans else None
-    shown = {scan.get_key(finding) for scan in scans for finding in scan.findings} if open_findings else set()
     return render_page(
         "report.html.j2",
         index_url=index_url,
-        other_findings=[
-            (finding, finding.get_id(first.stack_id))
-            for finding in open_findings
-            if first and finding.type and finding.key not in shown
-        ],
+        other_findings=other_findings,
         names=_format_title(scans),
         account=first.account if first else "",
         finished=first.finished_at if first else "",
@@ -137,7 +131,7 @@ def _build_diff(finding: Finding) -> Iterator[dict[str, Any]]:
 
 
 def _format_age(status: FindingStatus) -> str:
-    if status.state == FindingState.NEW:
+    if status.state == "new":
         return status.state
     times = f", seen {status.count:,} times" if status.count > 1 else ""
     return f"{status.state} since {status.since}, first seen {status.first_seen}{times}"

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SourceKind, StackState
 from driftwarden.core.property_paths import get_value
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.attribution.events import (
     WriteEvent,
     is_by_cloudformation,

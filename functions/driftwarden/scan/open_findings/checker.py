@@ -19,8 +19,8 @@ from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Outcome, Path, Severity, SeverityLevel
-from driftwarden.reports.history.evidence import PathIndex
-from driftwarden.reports.history.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.evidence import PathIndex
+from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.code import verify_code
 from driftwarden.scan.open_findings.expectations import ExpectationBuilder
 from driftwarden.scan.open_findings.live_values import (

@@ -14,8 +14,8 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Acceptance, Path, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.reports.history.evidence import PathIndex
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.findings.evidence import PathIndex
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.deployments import identify_resource

@@ -14,8 +14,8 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.resource import ResourceScanResult

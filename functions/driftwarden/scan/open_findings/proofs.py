@@ -14,7 +14,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.reports.history.model import TrackedFinding
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.code import CODE_HASH
 from driftwarden.scan.open_findings.expectations import may_attach
 from driftwarden.scan.open_findings.live_values import LiveValue, get_enclosing_value

@@ -22,9 +22,9 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.reports.history.lifecycle import restore_findings
-from driftwarden.reports.history.model import FindingEnd, FindingHistory, TrackedFinding
-from driftwarden.reports.history.store import load_history
+from driftwarden.findings.lifecycle import restore_findings
+from driftwarden.findings.model import FindingEnd, FindingHistory, TrackedFinding
+from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import (

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from driftwarden.core.model import StackId
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import FindingHistory
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import build_fleet_report, build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.lifecycle import apply_scan
-from driftwarden.reports.history.model import FindingHistory
 from tests.support.report_fixtures import FINISHED
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")

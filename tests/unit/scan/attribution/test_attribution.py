@@ -24,7 +24,7 @@ from driftwarden.scan.attribution.lookup import MAX_REQUESTS, MAX_REQUESTS_PER_R
 from driftwarden.scan.event_history import REQUEST_INTERVAL_SECONDS
 from driftwarden.scan.event_sources import get_event_region, get_event_source
 from tests.support.report_builders import make_report
-from tests.unit.reports.timelines import make_drifted
+from tests.unit.findings.timelines import make_drifted
 
 URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
 QUEUE = "AWS::SQS::Queue"

@@ -16,9 +16,9 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Path, ResourceState
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.model import FindingHistory
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.version import __version__
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 from driftwarden.secrets.references import MASK
 
 

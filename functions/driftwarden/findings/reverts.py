@@ -8,10 +8,10 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 
 
 def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:

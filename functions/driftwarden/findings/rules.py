@@ -15,9 +15,9 @@ from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, Tr
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import VersionedModel
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.model import FindingHistory
 from driftwarden.reports.document import Notice
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.model import FindingHistory
 from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
 

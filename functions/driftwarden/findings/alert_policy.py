@@ -17,8 +17,7 @@ from typing import Final, Literal, TypeAlias
 from driftwarden.core.errors import RoleNotAssumed
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.document import Notice
-from driftwarden.reports.history.model import (
+from driftwarden.findings.model import (
     SCAN_FAILURE_ID,
     SUPPRESSED_STATES,
     AlertedStatus,
@@ -26,6 +25,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
+from driftwarden.reports.document import Notice
 
 AlertTrigger: TypeAlias = Literal["new", "changed", "accepted", "resolved", "persisting"]
 ReminderIntervals: TypeAlias = Mapping[SeverityLevel, timedelta]

@@ -10,16 +10,16 @@ from driftwarden.core.findings import Finding, Source, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt_pair, shorten_middle
 from driftwarden.core.model import ABSENT, SeverityLevel
-from driftwarden.reports.display import SIDES, sort_findings
-from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.evidence import digest_live_value
-from driftwarden.reports.history.model import (
+from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
     FindingState,
     TrackedFinding,
 )
-from driftwarden.reports.history.variants import digest_variant, list_other_accounts
+from driftwarden.findings.variants import digest_variant, list_other_accounts
+from driftwarden.reports.display import SIDES, sort_findings
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.sentence import narrow_change, summarize_finding
 from driftwarden.version import __version__
 

@@ -10,7 +10,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.reports.history.model import FindingHistory, TrackedFinding
+from driftwarden.findings.model import FindingHistory, TrackedFinding
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key

@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
-from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
+from driftwarden.findings.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 
 STACK = StackId("111122223333", "us-east-1", "Shop~Payments")
 KEY = "running/111122223333/us-east-1/Shop~Payments.json"

@@ -11,14 +11,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import Outcome
+from driftwarden.findings import store as history_store
 from driftwarden.fleet.report import build_row
 from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history import store as history_store
 from driftwarden.secrets.redact import Redactor
 from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
-from tests.unit.reports.timelines import (
+from tests.unit.findings.timelines import (
     HOUR,
     Factory,
     ScanTimeline,

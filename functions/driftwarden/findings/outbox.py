@@ -11,9 +11,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from driftwarden.reports.history.event import EventType, format_event
-from driftwarden.reports.history.lifecycle import close_if_destroyed
-from driftwarden.reports.history.model import SUPPRESSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.event import EventType, format_event
+from driftwarden.findings.lifecycle import close_if_destroyed
+from driftwarden.findings.model import SUPPRESSED_STATES, FindingHistory, FindingState, TrackedFinding
 
 
 def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFinding] = ()) -> FindingHistory:

@@ -8,10 +8,10 @@ from typing import Final
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.evidence import ScanEvidence, digest_live_value
+from driftwarden.findings.model import FindingHistory, FindingState
 from driftwarden.reports.display import format_difference, format_location, format_suppression
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
-from driftwarden.reports.history.model import FindingHistory, FindingState
 
 _MAX_PENDING: Final = 1_000
 _LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject"})

@@ -6,8 +6,8 @@ from typing import Final
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import format_json
+from driftwarden.findings.evidence import digest_live_value
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.evidence import digest_live_value
 
 _MAX_OTHER_ACCOUNTS: Final = 10
 _ACCOUNT_ID: Final = re.compile(r'(?<=[":])\d{12}(?=[\\":.])')

@@ -13,13 +13,12 @@ from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
-from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
-from driftwarden.reports.history.conversion import convert_finding, extract_findings
-from driftwarden.reports.history.coverage import track_coverage
-from driftwarden.reports.history.evidence import ScanEvidence, digest_live_value
-from driftwarden.reports.history.last_scan import summarize_scan
-from driftwarden.reports.history.model import (
+from driftwarden.findings.alert_policy import MAX_DEFERRAL
+from driftwarden.findings.conversion import convert_finding, extract_findings
+from driftwarden.findings.coverage import track_coverage
+from driftwarden.findings.evidence import ScanEvidence, digest_live_value
+from driftwarden.findings.last_scan import summarize_scan
+from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     END_REASONS,
     EVENT_HISTORY_LAG,
@@ -29,11 +28,12 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
-from driftwarden.reports.history.moves import move_findings
-from driftwarden.reports.history.notices import track_notices
-from driftwarden.reports.history.reverts import check_reverts
-from driftwarden.reports.history.rules import track_rules
-from driftwarden.reports.history.schedule import track_schedule
+from driftwarden.findings.moves import move_findings
+from driftwarden.findings.notices import track_notices
+from driftwarden.findings.reverts import check_reverts
+from driftwarden.findings.rules import track_rules
+from driftwarden.findings.schedule import track_schedule
+from driftwarden.reports.document import ScanReport
 
 MAX_TRACKED_FINDINGS: Final = 5_000
 

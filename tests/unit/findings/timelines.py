@@ -10,17 +10,17 @@ from typing import Any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import NotComparedCause, Outcome, StateOrigin
-from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.alert_policy import (
+from driftwarden.findings.alert_policy import (
     AlertableChanges,
     find_alertable_changes,
     mark_sending,
     mark_sent,
     track_deferral,
 )
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.lifecycle import apply_scan
-from driftwarden.reports.history.model import FindingHistory
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import FindingHistory
+from driftwarden.reports.document import ScanReport
 from tests.support.alerts import assume_ends
 from tests.support.report_builders import ScannedResource, make_resource
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.findings.last_scan import summarize_scan
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.history.last_scan import summarize_scan
 from driftwarden.secrets import Redactor
 from tests.support.report_builders import make_report, make_resource
 

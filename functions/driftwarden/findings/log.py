@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.reports.history.event import SCAN_EVENTS, FindingEvent
+from driftwarden.findings.event import SCAN_EVENTS, FindingEvent
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.keys import SCAN_LOG, build_log_key, parse_stack_key
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -11,9 +11,9 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
-from driftwarden.reports.history.model import AlertedStatus, FindingHistory, FindingState
+from driftwarden.findings.model import AlertedStatus, FindingHistory, FindingState
 from tests.support.report_builders import ScannedResource, as_ignored, make_resource
-from tests.unit.reports.timelines import (
+from tests.unit.findings.timelines import (
     HOUR,
     Factory,
     ScanTimeline,
@@ -238,7 +238,7 @@ class TestDuringDeployment:
 def test_history_drops_only_findings_whose_end_was_alerted(
     timeline: ScanTimeline, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.reports.history.lifecycle.MAX_TRACKED_FINDINGS", 5)
+    monkeypatch.setattr("driftwarden.findings.lifecycle.MAX_TRACKED_FINDINGS", 5)
     many = [make_drifted(f"Q{n}") for n in range(8)]
     timeline.scan(*many)
     assert not timeline.scan(*many).is_alert_due

@@ -10,9 +10,9 @@ from typing import Final
 from driftwarden.aws.error_codes import THROTTLING_CODES
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.reports.history.alert_policy import find_alertable_changes
-from driftwarden.reports.history.evidence import ScanEvidence
-from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory
+from driftwarden.findings.alert_policy import find_alertable_changes
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingHistory
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
 SLOTS_PER_REGION: Final = 4

@@ -28,8 +28,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.model import (
+from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     END_REASONS,
     SCAN_FAILURE_ID,
@@ -37,6 +36,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
+from driftwarden.reports.document import ScanReport
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.redact import Redactor

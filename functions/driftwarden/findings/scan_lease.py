@@ -9,8 +9,8 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.reports.history.model import NOTHING_UNSAVED, UnsavedUpdates
-from driftwarden.reports.history.store import has_valid_keys
+from driftwarden.findings.model import NOTHING_UNSAVED, UnsavedUpdates
+from driftwarden.findings.store import has_valid_keys
 from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key

@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.reports.history.alert_policy import (
+from driftwarden.findings.alert_policy import (
     FLEET_INTERVALS,
     REMINDER_INTERVALS,
     ReminderIntervals,
@@ -16,7 +16,7 @@ from driftwarden.reports.history.alert_policy import (
     get_fleet_interval,
     iter_reminders,
 )
-from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
 _UNDELIVERED: Final = "publishing failed, or the topic has no confirmed subscriber"

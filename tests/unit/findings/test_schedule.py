@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.history.model import (
+from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
     AlertedStatus,
@@ -17,7 +17,7 @@ from driftwarden.reports.history.model import (
     FindingState,
     TrackedFinding,
 )
-from driftwarden.reports.history.schedule import is_scan_due
+from driftwarden.findings.schedule import is_scan_due
 
 EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"
 ALERTED = TrackedFinding(

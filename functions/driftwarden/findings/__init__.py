@@ -1,0 +1,1 @@
+"""Tracks findings and problems across scans, and stores them. It sends nothing."""

@@ -1,1 +1,0 @@
-"""Tracks findings across scans and decides when to alert."""
