@@ -3,7 +3,11 @@
     python scripts/invoke.py events/scan-stack.json [--handler scan_stack]
 
 The environment is the Lambda's (REPORTS_BUCKET, ALERTS_TOPIC_ARN), and AWS_ENDPOINT_URL for an emulator.
-Without SCANNER_SETTINGS, a setting comes from the variable of its name (STATE_BUCKET), or from the event.
+The scanner and the fleet coordinator also need SCANNER_SETTINGS (see `ScannerSettings`). For the samples:
+
+    export SCANNER_SETTINGS='{"": {"scanTarget": "Shop", "targetRegion": "us-east-1"}}'
+
+To scan a stack in another account, add `roleArn` and `stateBucket` to these settings.
 """
 
 from __future__ import annotations

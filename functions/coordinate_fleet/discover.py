@@ -58,13 +58,11 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         previous.model_copy(update={"members": is_excluded.get(False, [])}),
         accounts,
     )
-    local = {} if environment.settings else event.settings.model_dump(mode="json", exclude_unset=True)
     update = {
         "marks": marks,
         "exclusions": exclusions,
         "reminder_seconds": (rules or previous).reminder_seconds,
         "excluded": is_excluded.get(True, []),
-        "local_settings": local,
         "listed_at": format_timestamp(parse_timestamp(event.started)),
         "selection": {
             key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet

@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationInfo, field_validator
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.core.errors import UsageError
-from driftwarden.fleet.settings import ScannerSettings
-from driftwarden.fleet.sources import FleetDefinition
+from driftwarden.core.errors import ConfigurationError, UsageError
+from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from runtime.function import DeploymentEnvironment, format_validation_error
-
-_SETTING_FIELDS: Final = {
-    "undeclared": "undeclared",
-    "ownerTag": "owner_tag",
-    "intervalMinutes": "scan_interval_minutes",
-}
-_OBSOLETE_FIELDS: Final = {*_SETTING_FIELDS, "connections", "digest", "toleratedFailurePercentage"}
-"""A run that release 0.3.0 started has these."""
 
 
 class FleetEnvironment(DeploymentEnvironment):
@@ -34,7 +25,7 @@ class FleetEvent(BaseModel):
         run: Name of the execution.
         execution_input: Its input, which shows whether a schedule started it.
         fleet: The fleet's configuration table.
-        defaults: The `[defaults]` table. Only for a `fleet` that does not hold its effective values.
+        defaults: Must be empty, because `fleet` includes the values of the `[defaults]` table.
         listed_stacks: The stacks that have their own scanner. See `Precedence`.
         preceding_fleets: The tables of the fleets that take precedence over this one.
         settings: The fleet's deployed settings, which `parse_event` adds.
@@ -53,7 +44,7 @@ class FleetEvent(BaseModel):
     started: str
     execution_input: Any = None
     fleet: dict[str, Any]
-    defaults: dict[str, Any] = {}
+    defaults: dict[str, Any] = Field(default={}, max_length=0)
     listed_stacks: list[str] = []
     preceding_fleets: list[dict[str, Any]] = []
     settings: ScannerSettings = ScannerSettings()
@@ -63,13 +54,6 @@ class FleetEvent(BaseModel):
     watched_parents: list[str] = []
     shards: list[int] | None = None
     shard: int = 0
-
-    @field_validator("fleet")
-    @classmethod
-    def _drop_exclude(cls, fleet: dict[str, Any], info: ValidationInfo) -> dict[str, Any]:
-        """Let a run that 0.3.0 started finish. Discovery fails instead of scanning excluded stacks."""
-        is_last_step = info.data.get("step") == "summarize"
-        return {name: value for name, value in fleet.items() if not (is_last_step and name == "exclude")}
 
     @property
     def name(self) -> str:
@@ -83,21 +67,21 @@ class FleetEvent(BaseModel):
 
 
 def parse_event(raw: Any, environment: FleetEnvironment) -> FleetEvent:
-    """Validate the Lambda event, and add the settings. Only a local run takes them from the event.
+    """Validate the Lambda event, and add the fleet's deployed settings.
 
     Raises:
         UsageError: The event is invalid.
+        ConfigurationError: The function has no settings for the fleet.
     """
     try:
-        fields = raw if isinstance(raw, dict) else {}
-        event = FleetEvent.model_validate({k: v for k, v in fields.items() if k not in _OBSOLETE_FIELDS})
-        settings = environment.settings.get(event.name) or ScannerSettings(
-            **fields.get("connections", {}),
-            **{name: fields[key] for key, name in _SETTING_FIELDS.items() if key in fields},
-            revert_sources=list(FleetDefinition.model_validate(event.fleet).revert_kinds),
-        )
+        event = FleetEvent.model_validate(raw)
     except ValidationError as error:
         raise UsageError(
             f"Invalid fleet event: {format_validation_error(error)}. Start the fleet's state machine instead."
         ) from None
-    return event.model_copy(update={"settings": settings})
+    name = event.fleet.get("name")
+    if not isinstance(name, str) or name not in environment.settings:
+        raise ConfigurationError(
+            f"{SETTINGS_ENV_VAR} has no fleet {name!r}. Start the state machine of a deployed fleet."
+        )
+    return event.model_copy(update={"settings": environment.settings[name]})

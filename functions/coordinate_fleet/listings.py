@@ -113,7 +113,7 @@ def resolve_sources(
     """Return the fleet's state sources, using this account's reader role where none is configured."""
     return [
         source if source.role_arn else replace(source, role_arn=environment.own_reader_arn)
-        for source in build_fleet_sources(event.fleet, event.defaults, accounts.get_roles)
+        for source in build_fleet_sources(event.fleet, accounts.get_roles)
     ]
 
 

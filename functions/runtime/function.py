@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, Self, TypeAlias
 from aws_lambda_powertools.logging import Logger
 from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
-from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError, field_validator
 
 from driftwarden.aws.clients import close_default_connections, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
@@ -107,6 +107,13 @@ class DeploymentEnvironment(FunctionEnvironment):
     settings: Json[dict[str, ScannerSettings]] = Field(
         alias=SETTINGS_ENV_VAR, default_factory=read_settings_layer, validate_default=True
     )
+
+    @field_validator("settings")
+    @classmethod
+    def _require_settings(cls, settings: dict[str, ScannerSettings]) -> dict[str, ScannerSettings]:
+        if not settings:
+            raise ValueError(f"neither {SETTINGS_ENV_VAR} nor the settings layer has a stack or a fleet")
+        return settings
 
     def open_bucket(self) -> ReportBucket:
         """Return the reports bucket."""

@@ -1,10 +1,8 @@
 """The scanner's input event, and the lookup of the settings that apply to it."""
 
-import json
-import os
-from typing import Any, Final
+from typing import Any
 
-from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError, model_validator
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.errors import StackNotWatched, UsageError
@@ -13,7 +11,6 @@ from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.scan.attribution.events import WriteEvent
 from runtime.function import ScannerEnvironment, format_validation_error
 
-_OBSOLETE_FIELDS: Final = ("connections", "digest", "hasEvents", "nested")
 _MODEL_CONFIG = ConfigDict(
     frozen=True, extra="forbid", strict=True, alias_generator=to_camel, defer_build=True
 )
@@ -59,18 +56,9 @@ class ScanEvent(ScannerSettings):
     postponed: int = Field(default=0, ge=0)
     quota_share: float = Field(default=1, gt=0, le=1)
 
-    @model_validator(mode="before")
-    @classmethod
-    def _convert_earlier_format(cls, raw: Any) -> Any:
-        """Accept the requests that release 0.3.0 queued."""
-        if not isinstance(raw, dict):
-            return raw
-        fields = raw | nested if isinstance(nested := raw.get("connections"), dict) else raw
-        return {name: value for name, value in fields.items() if name not in _OBSOLETE_FIELDS}
-
     def get_stack_id(self, own_account: str) -> StackId:
-        """Return the stack to scan. Release 0.3.0 named its account only through the role."""
-        return StackId.from_ref(self.ref, self.account or _get_role_account(self.role_arn) or own_account)
+        """Return the stack to scan."""
+        return StackId.from_ref(self.ref, self.account or own_account)
 
     @property
     def ref(self) -> StackRef:
@@ -103,9 +91,8 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
         UsageError: The event is not a scan request, or this function does not scan the stack.
         PublishError: A fleet's inventory could not be read.
     """
-    apply_settings = _apply_deployed if environment.settings else _apply_local
     try:
-        event = apply_settings(ScanEvent.model_validate(raw), environment)
+        event = _apply_settings(ScanEvent.model_validate(raw), environment)
     except ValidationError as error:
         raise UsageError(
             f"The event is not a scan request: {format_validation_error(error)}. "
@@ -114,10 +101,11 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
     # A nested stack ends with a deployment of its parent. A missing listed stack is an error.
     is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
     may_end = event.allow_destroyed or is_nested
-    return event.model_copy(update={"account": _get_role_account(event.role_arn), "allow_destroyed": may_end})
+    account = event.role_arn.split(":")[4] if event.role_arn else ""
+    return event.model_copy(update={"account": account, "allow_destroyed": may_end})
 
 
-def _apply_deployed(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
+def _apply_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
     if listed := environment.settings.get(""):
         names = {*event.ref.lineage}
         is_own = listed.scan_target in names and names.isdisjoint(listed.excluded_nested_stacks)
@@ -125,23 +113,10 @@ def _apply_deployed(event: ScanEvent, environment: ScannerEnvironment) -> ScanEv
             return event.model_copy(update={**dict(listed), "fleet": "", "allow_destroyed": False})
     else:
         for fleet, settings in environment.settings.items():
-            # The requests of release 0.3.0 name no fleet.
+            # A person need not know which fleet has the stack.
             if event.fleet in ("", fleet) and (member := _find_member(event, fleet, environment)):
                 return event.model_copy(update=dict(settings) | member)
     raise StackNotWatched(f"This function does not scan stack {event.stack} in {event.region}.")
-
-
-def _apply_local(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
-    """Configure a handler that runs without deployed settings, such as in `scripts/invoke.py`.
-
-    It takes each setting from the variable of that name, such as `STATE_BUCKET`, or else from the event.
-    """
-    values = {name: value for name in ScannerSettings.model_fields if (value := os.environ.get(name.upper()))}
-    settings = ScannerSettings.model_validate(
-        {n: json.loads(v) if v[0] == "[" else v for n, v in values.items()}
-    )
-    member = _find_member(event, event.fleet, environment) if event.fleet else {}
-    return event.model_copy(update=member | settings.model_dump(exclude_unset=True))
 
 
 def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) -> dict[str, Any]:
@@ -155,17 +130,12 @@ def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) 
     if member is None:
         return {}
     return {
-        **({} if environment.settings else inventory.local_settings),
         **member.model_dump(include={"source", "role_arn", "state_bucket", "state_prefix"}),
         "owner": member.owner or None,
         "fleet": fleet,
         # An event scan leaves a missing stack to the next run.
         "allow_destroyed": member in inventory.destroyed or bool(event.touched),
     }
-
-
-def _get_role_account(role_arn: str | None) -> str:
-    return role_arn.split(":")[4] if role_arn else ""
 
 
 def is_scheduled_request(raw: Any) -> bool:

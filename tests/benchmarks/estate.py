@@ -15,12 +15,11 @@ from typing import Any, Final, TypeAlias
 import pytest
 from botocore.client import BaseClient
 
-from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
-from scan_stack.handler import handler as scan
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
+from tests.support.handlers import DeployedHandlers
 
 ESTATE_STACKS: Final = 10_000
 ESTATE_REGIONS: Final = 200
@@ -129,6 +128,7 @@ class Region:
 
     def __init__(self, emulator: Emulator, patch: pytest.MonkeyPatch) -> None:
         self.names = [f"app{number}" for number in range(SAMPLE_STACKS)]
+        self._handlers = DeployedHandlers(patch)
         self._weight, self._lock = 0, threading.Lock()
         self.now, self.usage = datetime.now(UTC) + timedelta(hours=1), Usage()
         self._sqs, self._stacks = emulator.client("sqs"), emulator.client("cloudformation")
@@ -245,11 +245,13 @@ class Region:
             "undeclared": "drift",
             "connections": {"attribution": True, "changesQueue": "changes"},
         }
-        regions = self._read_lines(invoke(coordinate, event | {"step": "discover"})["regions"])
+        regions = self._read_lines(invoke(self._handlers.coordinate, event | {"step": "discover"})["regions"])
         requests = [item for region in regions for item in self._read_lines(region["key"])]
         for item in requests:
-            self._invoke(scan, item, "marked scan" if "services" in item else "full scan", STACK_WEIGHT)
-        totals = invoke(coordinate, event | {"step": "summarize"})["totals"]
+            self._invoke(
+                self._handlers.scan, item, "marked scan" if "services" in item else "full scan", STACK_WEIGHT
+            )
+        totals = invoke(self._handlers.coordinate, event | {"step": "summarize"})["totals"]
         assert (totals["stacks"], totals["notScanned"]) == (len(self.names), 0)
         self.usage.invocations["coordinator"] += _SHARDS + 3
         return [item["stack"] for item in requests if "services" not in item]
@@ -277,7 +279,9 @@ class Region:
         for _ in range(self._invoke(route, batch, "batch", weight)["scans"]):
             (message,) = self._sqs.receive_message(QueueUrl=self._queue)["Messages"]
             responses.append(
-                self._invoke(scan, {"Records": [{"body": message["Body"]}]}, "event scan", weight)
+                self._invoke(
+                    self._handlers.scan, {"Records": [{"body": message["Body"]}]}, "event scan", weight
+                )
             )
             self._sqs.delete_message(QueueUrl=self._queue, ReceiptHandle=message["ReceiptHandle"])
         return responses

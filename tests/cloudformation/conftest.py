@@ -24,10 +24,10 @@ from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.state.source import StackSource
-from scan_stack.handler import handler
 from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.cloudformation import FakeCloudFormation, FakeStack
+from tests.support.handlers import DeployedHandlers
 
 REGION = "us-east-1"
 SHOP = StackRef("Shop", REGION, SourceKind.CLOUDFORMATION)
@@ -172,6 +172,7 @@ def run_scanner(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[.
     monkeypatch.setenv("CONTROL_BUCKET", "control")
     monkeypatch.setenv("ALERTS_TOPIC_ARN", topic)
     monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
+    scan = DeployedHandlers(monkeypatch).scan
 
     def run(**fields: Any) -> list[Any]:
         context: Any = SimpleNamespace(
@@ -181,7 +182,7 @@ def run_scanner(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[.
             aws_request_id=uuid4().hex,
             get_remaining_time_in_millis=lambda: 900_000,
         )
-        handler({"stack": "Shop", "region": REGION, "source": "cloudformation", **fields}, context)
+        scan({"stack": "Shop", "region": REGION, "source": "cloudformation", **fields}, context)
         messages = account.sqs.receive_message(QueueUrl=inbox, MaxNumberOfMessages=10, VisibilityTimeout=900)
         return [json.loads(json.loads(item["Body"])["Message"]) for item in messages.get("Messages", ())]
 

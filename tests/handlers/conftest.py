@@ -20,9 +20,9 @@ from driftwarden.core.model import StackRef
 from driftwarden.secrets.redact import Redactor
 from runtime import function as runtime
 from runtime.scan_event import ScanEvent
-from scan_stack.handler import handler
 from scan_stack.pipeline import CompletedScan
 from tests.support.clients import get_client
+from tests.support.handlers import DeployedHandlers
 from tests.support.report_builders import ScannedResource, make_report
 
 EVENTS = Path(__file__).parents[2] / "events"
@@ -33,7 +33,10 @@ HEARTBEAT_URL = "https://switch.test/ping/planted-heartbeat-token"
 class ScannerHarness:
     """Invokes the scanner and exposes its reports, alerts, logs and metrics."""
 
-    def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
+    def __init__(
+        self, log: io.StringIO, capsys: pytest.CaptureFixture[str], handlers: DeployedHandlers
+    ) -> None:
+        self.handlers = handlers
         self.s3, sns, self.sqs = (get_client(name) for name in ("s3", "sns", "sqs"))
         self.s3.create_bucket(Bucket="reports")
         self.topic = sns.create_topic(Name="alerts")["TopicArn"]
@@ -63,7 +66,7 @@ class ScannerHarness:
             aws_request_id=request_id,
             get_remaining_time_in_millis=lambda: milliseconds,
         )
-        return handler(event, context)
+        return self.handlers.scan(event, context)
 
     def alerts(self) -> list[dict[str, Any]]:
         """Return the SNS envelopes received since the last call."""
@@ -116,7 +119,7 @@ def harness(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
     log = io.StringIO()
     monkeypatch.setattr(runtime.logger.registered_handler, "stream", log)
     with mock_aws():
-        yield ScannerHarness(log, capsys)
+        yield ScannerHarness(log, capsys, DeployedHandlers(monkeypatch))
     runtime.redactor.clear()
 
 

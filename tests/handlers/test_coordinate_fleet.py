@@ -13,7 +13,6 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from coordinate_fleet.handler import handler
 from coordinate_fleet.listings import create_discovery_clients
 from coordinate_fleet.notification import build_inventory_notification
 from driftwarden.aws.clients import Clients
@@ -97,7 +96,6 @@ class FleetHarness:
             "run": f"run-{self._runs}",
             "started": self.started.isoformat(),
             "fleet": self.table,
-            "defaults": {},
             "undeclared": "drift",
             "watchedBuckets": [f"cdkd-state-{account}" for account in ACCOUNTS],
             "watchedAccounts": [*ACCOUNTS, "123456789012"],
@@ -113,7 +111,8 @@ class FleetHarness:
             invoked_function_arn="arn:aws:lambda:us-east-1:123456789012:function:overseer",
             aws_request_id="request-1",
         )
-        return handler(event, context)
+        response: dict[str, Any] = self.harness.handlers.coordinate(event, context)
+        return response
 
     def list_groups(self) -> list[list[dict[str, Any]]]:
         """Discover, and return the scan requests of each group."""

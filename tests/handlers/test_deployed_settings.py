@@ -7,10 +7,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.errors import StackNotWatched
+from coordinate_fleet import event as fleet_event
+from driftwarden.core.errors import ConfigurationError, StackNotWatched, UsageError
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from runtime.function import ScannerEnvironment
 from runtime.scan_event import ScanEvent, parse_event
+from scan_stack.handler import handler
 from tests.handlers.conftest import build_state_key
 from tests.handlers.test_coordinate_fleet import ACCOUNTS, OWN_READER_ARN, FleetHarness, build_role_arn
 
@@ -26,8 +28,10 @@ OVERRIDES = {
     "roleArn": f"arn:aws:iam::{MEMBER}:role/admin",
     "allowDestroyed": True,
     "scanTarget": "Other",
-    "nested": False,
-    "connections": {"securityHub": False, "eventBus": "other", "chatTopicArn": "other", "hasGate": True},
+    "securityHub": False,
+    "eventBus": "other",
+    "chatTopicArn": "other",
+    "hasGate": True,
 }
 
 
@@ -35,10 +39,16 @@ def parse(raw: dict[str, Any]) -> ScanEvent:
     return parse_event(raw, ScannerEnvironment.load())
 
 
+def test_scanner_without_settings_fails(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(harness.handlers, "scan", handler)
+    with pytest.raises(ConfigurationError, match="neither SCANNER_SETTINGS nor the settings layer"):
+        harness.invoke(SHOP | OVERRIDES)
+
+
 class TestListedStack:
     @pytest.fixture(autouse=True)
     def _deploy(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        assert harness
+        monkeypatch.setattr(harness.handlers, "scan", handler)
         settings = ScannerSettings(
             scan_target="Shop",
             target_region="us-east-1",
@@ -68,15 +78,12 @@ class TestListedStack:
 class TestFleet:
     @pytest.fixture(autouse=True)
     def fleet(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
-        settings = {
-            "strict": {"undeclared": "ignore"},
-            "shops": {"undeclared": "report", "eventBus": "default"},
-        }
-        monkeypatch.setenv(SETTINGS_ENV_VAR, json.dumps(settings))
+        harness.handlers.fleets["strict"] = {"undeclared": "ignore"}
+        monkeypatch.setattr(harness.handlers, "scan", handler)
         monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
         fleet = FleetHarness(harness)
         fleet.table |= {"include": ["Shop*"], "owner": "team-shop"}
-        fleet.event_overrides = {"connections": {"securityHub": True}}
+        fleet.event_overrides = {"undeclared": "report", "eventBus": "default"}
         for stack in ("Shop", "Billing"):
             fleet.deploy(MEMBER, stack)
         fleet.run_step("discover")
@@ -88,8 +95,23 @@ class TestFleet:
         assert (event.undeclared, event.event_bus, event.security_hub) == ("report", "default", False)
         assert (event.role_arn, event.owner) == (build_role_arn(MEMBER), "team-shop")
 
-    def test_queued_request_without_a_fleet_gets_the_deployed_settings(self) -> None:
-        assert dict(parse({**SHOP, **OVERRIDES, "digest": True})) == dict(parse(IN_FLEET))
+    @pytest.mark.parametrize(
+        ("change", "error", "message"),
+        [
+            ({"undeclared": "ignore"}, UsageError, "undeclared: Extra inputs"),
+            ({"defaults": {"owner": "nobody"}}, UsageError, "defaults: "),
+            ({"fleet": {"name": "unknown"}}, ConfigurationError, "has no fleet 'unknown'"),
+            ({"fleet": {}}, ConfigurationError, "has no fleet None"),
+        ],
+    )
+    def test_run_takes_only_deployed_settings(
+        self, change: Any, error: type[Exception], message: str
+    ) -> None:
+        step = {"step": "discover", "run": "one", "started": "", "fleet": {"name": "shops"}, "defaults": {}}
+        environment = fleet_event.FleetEnvironment.load()
+        assert fleet_event.parse_event(step, environment).settings.undeclared == "report"
+        with pytest.raises(error, match=message):
+            fleet_event.parse_event(step | change, environment)
 
     @pytest.mark.parametrize(
         "change",
@@ -109,6 +131,9 @@ class TestFleet:
             harness.invoke(IN_FLEET | change)
         assert "skipped" in harness.invoke({"Records": [{"body": json.dumps(IN_FLEET | change)}]})
         assert (harness.stored(), harness.alerts()) == (before, [])
+
+    def test_request_without_a_fleet_gets_the_settings_of_its_stack(self) -> None:
+        assert dict(parse({**SHOP, **OVERRIDES, "account": MEMBER})) == dict(parse(IN_FLEET))
 
     def test_cached_inventory_is_replaced_by_the_next_run(self, fleet: FleetHarness) -> None:
         assert parse(IN_FLEET).owner == parse(IN_FLEET).owner == "team-shop"

@@ -32,7 +32,7 @@ def test_the_committed_example_is_valid() -> None:
 
 def test_fleet_example_selects_stacks_and_owners() -> None:
     _, shops, _ = load_config(Path(__file__).parents[2] / "infra" / "examples/fleets.toml").fleets
-    source, *others = build_fleet_sources(shops.discovery_settings, {})
+    source, *others = build_fleet_sources(shops.discovery_settings)
     assert (len(others), source.get_owner("Billing")) == (3, "team-payments")  # two accounts, two sources
     assert source.includes(StackRef("Shop-web", "eu-west-1"))
     assert not source.includes(StackRef("Shop-web", "us-east-1"))

@@ -15,6 +15,7 @@ from coordinate_fleet.event import FleetEnvironment, parse_event
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment import has_own_name
+from driftwarden.fleet.settings import ScannerSettings
 from infra.config.models import load_config
 from infra.iam.reads import READ_POLICY_NAME
 from infra.stacks.base import apply_condition
@@ -329,7 +330,7 @@ def test_each_step_of_a_sharded_run_gets_a_valid_event() -> None:
     )
     states = build_fleet_definition(props)["States"]
     values = {"run": "run-1", "started": "", "executionInput": {}, "shard": 1, "shards": [0, 1]}
-    events, environment = [], FleetEnvironment.model_construct(settings={})
+    events, environment = [], FleetEnvironment.model_construct(settings={"all": ScannerSettings()})
     for task in (
         states["ListAccounts"],
         states["ListStacks"]["ItemProcessor"]["States"]["ListShard"],

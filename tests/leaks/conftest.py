@@ -68,7 +68,7 @@ def harness(
     )
     monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
     with mock_aws():
-        harness = LeakHarness(log, capsys)
+        harness = LeakHarness(log, capsys, monkeypatch)
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", session.client("kms").create_key()["KeyMetadata"]["Arn"])
         monkeypatch.setattr(BaseClient, "_make_api_call", build_api_interceptor(harness))
         yield harness

@@ -20,11 +20,11 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-import scan_stack.handler
 from driftwarden.cli.main import main
 from driftwarden.remediation.items import ItemBuilder
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
+from tests.support.handlers import DeployedHandlers
 from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
@@ -53,7 +53,10 @@ def build_client_error(code: str, message: str, operation: str = "Anything") -> 
 class LeakHarness:
     """A test stack with live resources. Captures everything that is printed, stored or published."""
 
-    def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
+    def __init__(
+        self, log: io.StringIO, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        self._handlers = DeployedHandlers(monkeypatch)
         self.resources: dict[str, Any] = {}
         self.live: dict[str, Any] = {}
         self.secrets: dict[str, Any] = {}
@@ -124,7 +127,7 @@ class LeakHarness:
 
     def run_scanner(self, **event: Any) -> Outputs:
         """Invoke the scanner Lambda function and return its outputs."""
-        return self._invoke("scan", scan_stack.handler.handler, {"stack": STACK, "region": REGION, **event})
+        return self._invoke("scan", self._handlers.scan, {"stack": STACK, "region": REGION, **event})
 
     def run_gate(self, reason: str = "because") -> Iterator[tuple[str, Outputs]]:
         """Run a revert through the approval gate and yield each step's outputs. Stops if planning fails.

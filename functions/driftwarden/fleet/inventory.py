@@ -105,7 +105,6 @@ class StackInventory(VersionedModel):
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
         listed_at: When the last run discovered the stacks; empty if an earlier release did.
         selection: The fleet's `source`, `include` and `regions` in that run.
-        local_settings: The `ScannerSettings` of a run without deployed settings. A deployment ignores them.
     """
 
     schema_version: Literal[1] = 1
@@ -124,7 +123,6 @@ class StackInventory(VersionedModel):
     excluded: list[FleetMember] = Field(default=[])
     listed_at: Timestamp | Literal[""] = ""
     selection: dict[str, Any] = Field(default={})
-    local_settings: dict[str, Any] = Field(default={})
 
     @property
     def reminders(self) -> dict[SeverityLevel, timedelta]:

@@ -166,22 +166,17 @@ def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
     )
 
 
-def build_fleet_sources(
-    fleet: Mapping[str, Any], defaults: Mapping[str, Any], list_roles: RoleLister = lambda _: ()
-) -> list[StateSource]:
+def build_fleet_sources(fleet: Mapping[str, Any], list_roles: RoleLister = lambda _: ()) -> list[StateSource]:
     """Return one state source per role and source of a fleet.
 
     Args:
-        fleet: The `FleetDefinition` keys of one `[[fleets]]` table.
-        defaults: The `SourceSettings` keys of the `[defaults]` table.
+        fleet: The `FleetDefinition` keys of one `[[fleets]]` table, including those that it inherits.
         list_roles: Called for each of the fleet's `parents`.
 
     Raises:
-        pydantic.ValidationError: A table is invalid.
+        pydantic.ValidationError: The table is invalid.
     """
-    table = FleetDefinition.model_validate(fleet).inherit(
-        SourceSettings.model_validate(defaults), SourceSettings.model_fields
-    )
+    table = FleetDefinition.model_validate(fleet)
     named = {role.split(":")[4] for role in table.role_arns}
     members = {role for parent in table.parents for role in list_roles(parent)}
     roles = [*table.role_arns, *sorted(role for role in members if role.split(":")[4] not in named)]

@@ -11,7 +11,6 @@ from uuid import uuid4
 
 import pytest
 
-from scan_stack.handler import handler as scan_stack
 from tests.handlers.alerts.tool_estate import MemoryAccount
 
 PACKAGES = ("coordinate_fleet", "driftwarden", "scan_stack", "tests.handlers.alerts", "tests.support")
@@ -79,7 +78,7 @@ class MemoryFleet:
     def scan(self, stack: str, **fields: Any) -> None:
         """Send the fleet's request for a stack to the scanner, with more fields."""
         request = {"fleet": "all", "stack": stack, "region": "us-east-1", "source": "cloudformation"}
-        scan_stack(request | fields, self.account._create_context())
+        self.account.handlers.scan(request | fields, self.account._create_context())
 
     def _install_clock(self, monkeypatch: pytest.MonkeyPatch) -> None:
         fleet = self

@@ -22,7 +22,6 @@ from driftwarden.fleet.deployment import (
 )
 from driftwarden.fleet.region_search import CloudFormationStack
 from driftwarden.fleet.watched import StackQuery
-from scan_stack.handler import handler as scan_stack
 from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet
 from tests.handlers.alerts.test_status import list_rows
@@ -83,7 +82,9 @@ def shops(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> Shops:
     def intercept(operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if operation != "Invoke":
             return call(operation, request)
-        response = scan_stack(json.loads(request["Payload"]), fleet.account._create_context())
+        response = fleet.account.handlers.scan(
+            json.loads(request["Payload"]), fleet.account._create_context()
+        )
         return {"Payload": io.BytesIO(json.dumps(response).encode())}
 
     monkeypatch.setattr(fleet.account, "call", intercept)

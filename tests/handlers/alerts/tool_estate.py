@@ -10,11 +10,10 @@ from typing import Any
 
 import pytest
 
-from coordinate_fleet.handler import handler as coordinate
 from driftwarden.aws.clients import get_default_clients
-from scan_stack.handler import handler as scan_stack
 from tests.handlers.alerts.memory_aws import ACCOUNT, MemoryAws, _error
 from tests.support.cloudformation import FakeCloudFormation, FakeStack
+from tests.support.handlers import DeployedHandlers
 
 REGION = "us-east-1"
 ARCHIVE = f"arn:aws:logs:{REGION}:444455556666:destination:archive"
@@ -92,6 +91,7 @@ class MemoryAccount(MemoryAws):
         # The account ignores credentials, and new clients for each scan would take most of a run's time.
         monkeypatch.setattr("scan_stack.session._create_clients", lambda *_: get_default_clients())
         self.api = FakeCloudFormation(monkeypatch)
+        self.handlers = DeployedHandlers(monkeypatch)
         self.resources: dict[str, dict[str, Any]] = {}
         self.response: dict[str, Any] = {}
         self._types: dict[str, str] = {}
@@ -111,7 +111,7 @@ class MemoryAccount(MemoryAws):
         """Scan a listed stack, and return the JSON alerts. `response` is the scanner's."""
         sent = len(self.messages)
         event = {"stack": stack, "region": REGION, "source": "cloudformation", **event}
-        self.response = scan_stack(event, self._create_context())
+        self.response = self.handlers.scan(event, self._create_context())
         return [json.loads(message["sqs"]) for message in self.messages[sent:]]
 
     def run_fleet(self, **fields: Any) -> list[dict[str, str]]:
@@ -125,11 +125,11 @@ class MemoryAccount(MemoryAws):
             "watchedAccounts": [ACCOUNT],
             **fields,
         }
-        discovery = coordinate({**event, "step": "discover"}, self._create_context())
+        discovery = self.handlers.coordinate({**event, "step": "discover"}, self._create_context())
         for region in self._read_lines(discovery["regions"]):
             for request in self._read_lines(region["key"]):
-                scan_stack(request, self._create_context())
-        self.response = coordinate({**event, "step": "summarize"}, self._create_context())
+                self.handlers.scan(request, self._create_context())
+        self.response = self.handlers.coordinate({**event, "step": "summarize"}, self._create_context())
         return self.messages[sent:]
 
     def _read_lines(self, key: str) -> list[Any]:

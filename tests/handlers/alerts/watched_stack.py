@@ -25,7 +25,6 @@ from driftwarden.findings.store import load_history, update_history
 from driftwarden.reports.storage import keys
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_declaration
-from scan_stack.handler import handler
 from tests.handlers.alerts.memory_aws import (
     ACCOUNT,
     INLINE,
@@ -39,6 +38,7 @@ from tests.handlers.alerts.memory_aws import (
 )
 from tests.support.cli import CliResult, invoke_cli_without_capsys
 from tests.support.cloudformation import FakeCloudFormation
+from tests.support.handlers import DeployedHandlers
 
 STACK = StackId(ACCOUNT, "us-east-1", "Shop")
 STATE, LOCK = "cdkd/Shop/us-east-1/state.json", "cdkd/Shop/us-east-1/lock.json"
@@ -122,6 +122,7 @@ class WatchedStack(MemoryAws):
     def connect(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("botocore.client.BaseClient._make_api_call", lambda _, *call: self.call(*call))
         self.api = FakeCloudFormation(monkeypatch)
+        self.handlers = DeployedHandlers(monkeypatch)
 
     def get_key(self, key: str) -> str:
         """Convert one of this module's keys in the reports bucket to this stack's."""
@@ -226,7 +227,7 @@ class WatchedStack(MemoryAws):
             else []
         )
         with suppress(DriftwardenError):
-            self.response = handler(
+            self.response = self.handlers.scan(
                 {
                     "stack": "Shop",
                     "region": "us-east-1",

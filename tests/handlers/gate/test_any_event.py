@@ -15,7 +15,7 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, StackNotWatched, UsageError
 from record_decision.inputs import CancellationInput, DecisionInput
 from runtime.function import ScannerEnvironment
 from runtime.gate import FindingsRequest, RevertRequest, parse_input
@@ -50,7 +50,11 @@ STEPS = (
     "notifyStopped",
 )
 ENVIRONMENT = ScannerEnvironment.load(
-    {"REPORTS_BUCKET": "reports", "ALERTS_TOPIC_ARN": "arn:aws:sns:us-east-1:111122223333:alerts"}
+    {
+        "REPORTS_BUCKET": "reports",
+        "ALERTS_TOPIC_ARN": "arn:aws:sns:us-east-1:111122223333:alerts",
+        "SCANNER_SETTINGS": json.dumps({"": {"scanTarget": "Shop", "targetRegion": "us-east-1"}}),
+    }
 )
 
 values = st.recursive(
@@ -82,6 +86,8 @@ def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
         parsed = parse_event(event, ENVIRONMENT)
     except (UsageError, ConfigurationError) as error:
         assert str(error).startswith("The event ")
+    except StackNotWatched:
+        assert (event["stack"], event["region"]) != (SCAN["stack"], SCAN["region"])
     else:
         assert isinstance(parsed, ScanEvent)
         assert (parsed.stack, parsed.region) == (event["stack"], event["region"])

@@ -20,7 +20,7 @@ States = dict[str, Sequence[StackRef] | str]
 
 
 def make_sources(**overrides: object) -> list[StateSource]:
-    return build_fleet_sources({"name": "shops", "source": "cdkd", "role_arns": ROLES, **overrides}, {})
+    return build_fleet_sources({"name": "shops", "source": "cdkd", "role_arns": ROLES, **overrides})
 
 
 def discover(states: States, before: StackInventory | None = None, **overrides: object) -> InventoryChanges:
