@@ -290,15 +290,6 @@ def test_findings_close_for_a_destroyed_stack_but_not_one_that_left(
     assert bool(history["destroyedAt"]) is is_destroyed
 
 
-def test_run_with_the_earlier_exclude_setting_finishes_but_discovers_nothing(fleet: FleetHarness) -> None:
-    fleet.deploy(ACCOUNTS[0], "Shop")
-    fleet.run()
-    fleet.table["exclude"] = ["Old"]
-    assert fleet.run_step("summarize")["totals"]["stacks"] == 1
-    with pytest.raises(DriftwardenError):
-        fleet.run_step("discover")
-
-
 def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     for number in range(3):
         fleet.deploy(ACCOUNTS[0], f"Shop{number}")
@@ -519,7 +510,7 @@ def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: 
 
 def test_invalid_event_is_rejected(fleet: FleetHarness) -> None:
     with pytest.raises(UsageError, match="state machine"):
-        fleet.invoke({"step": "destroy"})
+        fleet.run_step("destroy")
 
 
 @pytest.mark.parametrize(("bucket", "found"), [(f"cdkd-state-{ACCOUNTS[0]}", 0), ("other-states", 1)])

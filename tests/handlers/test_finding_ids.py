@@ -41,7 +41,7 @@ def test_id_alone_selects_one_finding_of_one_stack(action: str, harness: Any, qu
     harness.s3.copy_object(CopySource=source, Bucket="state", Key="cdkd/Shop~Data/us-east-1/state.json")
     result = run("drift", "--only", TIMEOUT, action, "--yes")
     assert (result.status, "Shop~Data" in result.output) == (0, False), result.output
-    assert get_changes(queue.scan(nested=False)).keys() == {"Orders.DelaySeconds"}
+    assert get_changes(queue.scan()).keys() == {"Orders.DelaySeconds"}
 
 
 def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:

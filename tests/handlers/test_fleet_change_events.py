@@ -416,9 +416,8 @@ def test_failed_partial_scan_is_postponed_and_repeated_by_the_next_run(
 def test_postponed_scan_cannot_choose_its_role(fleet: EventFleet) -> None:
     touched = [{"logicalId": "Queue", "at": "2026-03-01T10:00:00Z"}]
     role = f"arn:aws:iam::{MEMBER}:role/admin"
-    fleet.changes.send(
-        {"postponed": {"stack": "Shop", "region": "us-east-1", "roleArn": role, "touched": touched}}
-    )
+    request = {"stack": "Shop", "region": "us-east-1", "account": MEMBER, "touched": touched}
+    fleet.changes.send({"postponed": request | {"roleArn": role}})
     assert role not in fleet.receive_message("scans.fifo")
 
 

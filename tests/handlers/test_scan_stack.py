@@ -194,9 +194,9 @@ class TestInvalidEvent:
         [
             ({"stacks": []}, "stacks"),
             ({"region": "moon"}, "region"),
-            ({"undeclared": "maybe"}, "undeclared"),
+            ({"postponed": -1}, "postponed"),
             ({"reportsBucket": "elsewhere"}, "reportsBucket"),
-            ({"roleArn": "admin"}, "roleArn"),
+            ({"account": "admin"}, "account"),
             ({"stack": "S" * 600}, "stack"),
         ],
     )

@@ -46,9 +46,8 @@ class DeployedHandlers:
 
     def coordinate(self, event: dict[str, Any], context: Any) -> dict[str, Any]:
         """Deploy the event's fleet, and invoke one step of its run."""
-        if "fleet" in event:
-            fleet = FleetDefinition.model_validate(event["fleet"])
-            self.fleets[fleet.name] = {"revertSources": fleet.revert_kinds} | _get_settings(event)
+        fleet = FleetDefinition.model_validate(event["fleet"])
+        self.fleets[fleet.name] = {"revertSources": fleet.revert_kinds} | _get_settings(event)
         self._deploy(self.fleets)
         return coordinate_fleet.handler.handler(_omit_settings(event), context)
 

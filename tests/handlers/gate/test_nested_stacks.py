@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, GateError
+from tests.handlers.conftest import ACCOUNT
 from tests.handlers.gate.conftest import get_id
 
 EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}
@@ -38,7 +39,7 @@ def test_drift_in_a_nested_stack_is_alerted_once(nested: Any, can_list: bool) ->
     response = nested.harness.invoke(EVENT)
     assert response["exitStatus"] == 1
     assert [entry["stack"] for entry in response["nested"]] == ["Shop~Data", NESTED]
-    nested.harness.invoke(EVENT | {"stack": NESTED, "nested": False})
+    nested.harness.invoke(EVENT | {"stack": NESTED})
     assert list_alerted_stacks(nested) == [NESTED]
 
 
@@ -50,6 +51,11 @@ def test_unreadable_parent_does_not_stop_nested_scans(nested: Any) -> None:
 
 
 def test_stacks_with_another_scanner_are_skipped(nested: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    role = f"arn:aws:iam::{ACCOUNT}:role/reader"
+    member = EVENT | {"account": ACCOUNT, "roleArn": role, "statePrefix": "cdkd"}
+    inventory = json.dumps({"schemaVersion": 1, "fleet": "all", "members": [member]})
+    nested.harness.s3.put_object(Bucket="reports", Key="fleets/all/inventory.json", Body=inventory)
+    nested.harness.handlers.fleets["all"] = {}
     assert "nested" not in nested.harness.invoke(EVENT | {"fleet": "all"})
     monkeypatch.setenv("EXCLUDED_NESTED_STACKS", '["Shop~Data"]')
     assert "nested" not in nested.harness.invoke(EVENT)
