@@ -37,8 +37,6 @@ _INFRA_DIR: Final = Path(__file__).parent
 _PREVIEW_ARGUMENTS: Final = ("--no-execute", "--execute=false", "prepare-change-set")
 _NO_DIFFERENCES: Final = re.compile(r"Number of stacks with differences: 0$", re.MULTILINE)
 _FAILED_CREATIONS: Final = ("ROLLBACK_COMPLETE", "ROLLBACK_FAILED")
-_LEGACY_SUFFIX: Final = "-members"
-"""Ends the name of the stack in which version 0.3.0 created the stack sets."""
 _WAITER_CONFIG: Final = {"Delay": 3, "MaxAttempts": 1200}
 
 
@@ -124,15 +122,13 @@ def deploy(
 
 
 def needs_revert_role(clients: Clients, config: DeploymentConfig) -> bool:
-    """Return whether this account is below both `units` and `revert_units`, and has no other revert role.
+    """Return whether this account is below both `units` and `revert_units`.
 
     A member account cannot look up its units, but it has the stacks of the stack sets that cover it.
     """
     with translate_aws_errors("describe the CloudFormation stacks"):
         pages = clients.get_paginator("cloudformation", "describe_stacks").paginate()
         names = list(pages.search("Stacks[].StackName"))
-    if f"{config.defaults.deployment}{_LEGACY_SUFFIX}" in names:
-        return False  # It has the role of the same name.
     targets = list_stack_set_targets(config)
     return all(
         is_whole_organization(parents) or any(n.startswith(f"StackSet-{MEMBER_STACK}-{role}-") for n in names)
@@ -199,25 +195,7 @@ def delete_unused_stacks(deployment: Deployment, config: DeploymentConfig) -> No
     """Delete the dependent stacks that `config` no longer produces. They contain no reports."""
     needed = list_dependent_stacks(config)
     unused = [stack.name for stack in deployment.dependents if stack.name not in needed]
-    delete_stacks(deployment.clients, [name for name in unused if not _keep_member_roles(deployment, name)])
-
-
-def _keep_member_roles(deployment: Deployment, stack: str) -> bool:
-    """Return whether deleting the stack would delete the roles of member accounts, and if so, say so."""
-    if not stack.endswith(_LEGACY_SUFFIX):
-        return False
-    pages = deployment.clients.get_paginator("cloudformation", "list_stack_resources").paginate(
-        StackName=stack
-    )
-    with translate_aws_errors(f"list the resources of {stack}"):
-        if "Reader" not in pages.search("StackResourceSummaries[].LogicalResourceId"):
-            return False
-    click.echo(
-        f"\nStack {stack} was kept, because its stack sets hold the roles of the member accounts. Those "
-        "roles are no longer updated. To replace them, see docs/guides/several-accounts.md#upgrade-from-030.",
-        err=True,
-    )
-    return True
+    delete_stacks(deployment.clients, unused)
 
 
 @program.command()

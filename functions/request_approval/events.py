@@ -21,7 +21,7 @@ from driftwarden.remediation.approval.documents import (
 )
 from driftwarden.remediation.approval.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
-from runtime.gate import FreeText, GateEvent, RunInput, prefer_masked_reason
+from runtime.gate import FreeText, GateEvent, RunInput
 
 
 class ApprovalRequestEvent(GateEvent):
@@ -74,7 +74,14 @@ class PartialRunInput(GateEvent):
     error: dict[str, Any] | None = None
     requester: str | None = None
     approver: str | None = None
-    _mask_reason = model_validator(mode="before")(prefer_masked_reason)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _prefer_masked_reason(cls, data: Any) -> Any:
+        """Use the reason from the planner, which alone can mask the stack's secrets."""
+        review = data.get("review") if isinstance(data, dict) else None
+        is_planned = isinstance(review, dict) and "reason" in review
+        return {**data, "reason": data["review"]["reason"]} if is_planned else data
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,7 +16,6 @@ from pydantic import (
     Json,
     StrictBool,
     ValidationError,
-    model_validator,
 )
 from pydantic.alias_generators import to_camel
 
@@ -60,12 +59,6 @@ def _validate_reason(text: str) -> str:
     if not has_readable_text(text):
         raise ValueError("must contain a written reason for the audit record")
     return text
-
-
-def prefer_masked_reason(data: Any) -> Any:
-    """Return a state's data with the reason from the planner, which alone can mask the stack's secrets."""
-    review = data.get("review") if isinstance(data, dict) else None
-    return {**data, "reason": review["reason"]} if isinstance(review, dict) and "reason" in review else data
 
 
 def _redact_text(text: str) -> str:
@@ -143,7 +136,6 @@ class RunInput(RevertRequest):
     review: dict[str, Any] = {}
     reason: FreeText
     requested_by: FreeText | None = None
-    _mask_reason = model_validator(mode="before")(prefer_masked_reason)
 
     @property
     def masked_values(self) -> MaskedValueDigests:

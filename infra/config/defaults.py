@@ -21,7 +21,6 @@ from .fields import (
     TagValue,
     TimeSpan,
 )
-from .moved import reject_reminders
 from .validators import SECONDS_PER_UNIT
 
 
@@ -83,8 +82,6 @@ class DeploymentDefaults(CommonSettings):
     """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
     outcome_subscriptions: list[Subscriber] = []
     """More recipients, such as the requesters, who are told when a revert is delayed or has ended."""
-
-    _reject_reminders = model_validator(mode="before")(reject_reminders)
 
     @model_validator(mode="after")
     def _validate_approver_settings(self) -> DeploymentDefaults:

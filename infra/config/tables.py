@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, Self
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator
 
 from driftwarden.core.settings import RoleArn, Source
 from driftwarden.core.stacks import SourceKind, StackRef
@@ -23,7 +23,6 @@ from .fields import (
     TypeName,
 )
 from .grants import ReadGrants, is_template_reader
-from .moved import reject_exclude
 from .state_file import read_state_file
 
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
@@ -177,8 +176,6 @@ class ScheduledFleet(StackTable, FleetDefinition):
     """Accept events from other accounts and regions, so that their alerts need not wait for the next run."""
     max_concurrency: int = Field(default=20, ge=1, le=1000)
     """Number of stacks scanned concurrently. Each account and region is scanned one stack at a time."""
-
-    _reject_exclude = model_validator(mode="before")(reject_exclude)
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         names = super()._list_inapplicable_defaults(defaults)

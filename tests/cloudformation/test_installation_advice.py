@@ -53,7 +53,9 @@ def test_user_of_the_template_gets_no_foreign_advice(
     account: Account, run_scanner: Callable[..., list[Any]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     topic = account.client("sns").create_topic(Name="silent")["TopicArn"]
-    fleet = FleetScanTarget(name="all", arn="machine", interval_minutes=60).model_dump_json()
+    fleet = FleetScanTarget(
+        name="all", arn="machine", scanner_arn="scanner", interval_minutes=60
+    ).model_dump_json()
     outputs = OUTPUTS | {"AlertsTopicArn": topic, "AlarmsTopicArn": topic, "FleetScanTarget1": fleet}
     resources: Any = {
         "Topic": ("AWS::SNS::Topic", topic, {}),

@@ -1,6 +1,7 @@
 """The objects that each release wrote, in `releases/{version}/{scenario}/{key}`.
 
-Never edit or delete them. A release that cannot read them must convert them in the model's `parse`.
+Never edit them, and delete a version only when upgrades from it are no longer supported. A release that
+cannot read them must convert them in the model's `parse`.
 """
 
 from __future__ import annotations

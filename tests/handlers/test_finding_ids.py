@@ -57,7 +57,7 @@ def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
     ("text", "message"),
     [
         (TIMEOUT[:13] + "0" * 24, "did not find"),
-        (TIMEOUT[:21], "from release 0.3.0"),
+        (TIMEOUT[:21], "cut off"),
         (TIMEOUT[:-1], "cut off"),
         (f"{'0' * 12}{TIMEOUT[12:]}", "none of the selected stacks"),
     ],

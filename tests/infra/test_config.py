@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from datetime import timedelta
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import StackRef
-from driftwarden.core.rule_file import parse_rule_file
 from driftwarden.fleet.sources import build_fleet_sources
 from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders
@@ -74,14 +71,13 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
             1,
             "approvals: not used with four_eyes",
         ),
-        ("[defaults]\nscanner_stacks = 20\n" + SHOP, 2, "removed; delete it. Scanners are distributed"),
         ('[defaults]\ntags = { team = "" }\n' + SHOP, 2, "1 to 256"),
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
         ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
         ("[defaults]\nfold_seconds = 1\n" + SHOP, 2, "batched for 60 seconds"),
         (SHOP + "secret_keys = []\n", 4, "use secret_kms_key_arns"),
-        ('[[fleets]]\nname = "all"\nscans_at_once = 2\n', 3, "removed; use max_concurrency"),
+        ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "fleets.0.exclude: no such setting"),
         (SHOP + 'role_arn = "reader"\n', 4, "expected a role ARN"),
         (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 4, "did you mean AWS::SQS::Queue"),
         (SHOP + 'resource_types = ["s3::bucket"]\n', 4, "did you mean AWS::S3::Bucket"),
@@ -273,21 +269,3 @@ def test_default_revert_skips_protected_stacks_and_organizations(write_config: C
     toolkit = SHOP.replace("Shop", "CDKToolkit") + 'source = "cloudformation"\n'
     config = load_config(write_config("[defaults]\nrevert = true\n" + toolkit + ORGANIZATION))
     assert not config.allows_reverts
-
-
-def test_moved_settings_print_valid_lines_for_the_rule_file(tmp_path: Path) -> None:
-    def convert(text: str, header: str) -> Any:
-        (path := tmp_path / "old.toml").write_text(text)
-        with pytest.raises(
-            ConfigurationError, match=r"(?s)1\. Delete.*2\. Deploy.*3\. .*rules store"
-        ) as caught:
-            load_config(path)
-        return parse_rule_file(str(caught.value)[str(caught.value).index(header) :].encode(), "printed")
-
-    fleet = '[[fleets]]\nname = "all"\nrole_arns = ["arn:aws:iam::222233334444:role/driftwarden-reader"]\n'
-    exclusions = convert(f'{fleet}exclude = ["*-preview", "Old"]', "[[exclude]]").exclusions
-    assert [item.scope for item in exclusions] == [
-        f"{n} of account 222233334444" for n in ("*-preview", "Old")
-    ]
-    reminders = convert(f'[defaults]\nreminders = {{ low = "30d" }}\n{fleet}', "[reminders]").reminders
-    assert reminders == {"low": timedelta(days=30)}

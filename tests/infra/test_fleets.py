@@ -223,12 +223,10 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
 @pytest.mark.parametrize(
     ("table", "message"),
     [
-        ('name = "a"\ndigest = true', "digest: this setting was removed"),
-        ('name = "a"\nprofile = "hub"', "profile: this setting was removed"),
         ('name = "a"\n[[fleets]]\nname = "a"', "a is used 2 times"),
         ('name = "a"\nschedule = "hourly"', "schedule"),
         ('include = ["Shop"]', "name"),
-        ('name = "a"\nscans_at_once = 0', "max_concurrency"),
+        ('name = "a"\nmax_concurrency = 0', "max_concurrency"),
     ],
 )
 def test_rejects_invalid_fleet_table(write_config: ConfigWriter, table: str, message: str) -> None:

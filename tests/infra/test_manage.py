@@ -66,13 +66,7 @@ def stacks() -> dict[str, str]:
 
 
 @pytest.fixture
-def stack_sets() -> list[str]:
-    """The logical ids of the stack sets in the stack that version 0.3.0 created."""
-    return []
-
-
-@pytest.fixture
-def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str], stack_sets: list[str]) -> list[str]:
+def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str]) -> list[str]:
     """Answer AWS requests from `stacks`, and record each write with its target."""
     recorded: list[str] = []
 
@@ -87,8 +81,6 @@ def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str], stack_sets: 
                 is_kept = f"DeleteStack {name}" not in recorded
                 described = [stack for stack in described if stack["StackName"] == name and is_kept]
             return {"Stacks": described or [{"StackStatus": "DELETE_COMPLETE"}]}
-        if operation == "ListStackResources" and name == "Driftwarden-members":
-            return {"StackResourceSummaries": [{"LogicalResourceId": item} for item in stack_sets]}
         if operation == "ListStackResources":
             machine = {"ResourceType": "AWS::StepFunctions::StateMachine", "PhysicalResourceId": "remind"}
             return {"StackResourceSummaries": [machine] if name == "Driftwarden" else []}
@@ -136,22 +128,10 @@ def test_first_deployment_needs_no_preparation(writes: list[str], stacks: dict[s
     assert writes == []
 
 
-@pytest.mark.parametrize(("created", "is_kept"), [(["Reader", "HubEvents"], True), (["HubEvents"], False)])
-def test_upgrade_keeps_the_stack_sets_of_the_member_roles(
-    writes: list[str],
-    stacks: dict[str, str],
-    stack_sets: list[str],
-    capsys: pytest.CaptureFixture[str],
-    created: list[str],
-    *,
-    is_kept: bool,
-) -> None:
+def test_only_unused_dependent_stacks_are_deleted(writes: list[str], stacks: dict[str, str]) -> None:
     stacks["Driftwarden-members"] = "CREATE_COMPLETE"
-    stack_sets += created
     delete_unused_stacks(describe_deployment(Clients()), DeploymentConfig())
-    assert "DeleteStack Driftwarden-scanners-1" in writes
-    assert ("DeleteStack Driftwarden-members" not in writes) == is_kept
-    assert ("docs/guides/several-accounts.md#upgrade-from-030" in capsys.readouterr().err) == is_kept
+    assert [write for write in writes if "DeleteStack" in write] == ["DeleteStack Driftwarden-scanners-1"]
 
 
 READER, REVERTER = (f"StackSet-driftwarden-member-{role}-1a2b" for role in ("reader", "reverter"))
@@ -167,7 +147,6 @@ UNIT, ROOT = "ou-ab12-shops111", "r-ab12"
         ([], UNIT, [READER], False),
         ([UNIT], ROOT, [READER, REVERTER], True),
         ([UNIT], ROOT, [REVERTER], False),
-        ([], ROOT, [READER, REVERTER, "Driftwarden-members"], False),
     ],
 )
 def test_hub_gets_a_revert_role_only_if_its_unit_opted_in(

@@ -1,10 +1,9 @@
-"""Sections for the commands and options in `--help`, and the replacements of removed ones."""
+"""Sections for the commands and options in `--help`."""
 
 from __future__ import annotations
 
-import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Final
 
 import click
@@ -30,28 +29,8 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "Deployment": ("--deployment", "--control-bucket", "--reports-bucket"),
     "If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict"),
 }  # fmt: skip
-REPLACEMENTS: Final[Mapping[str, str]] = {
-    **dict.fromkeys(
-        ("--resource", "--remove", "--remove-all", "--only-removals", "--digest"),
-        "select findings with `revert request ID...`; an approver approves the whole plan",
-    ),
-    "--who": "`explain` always shows who made the change",
-    "index": "use `driftwarden status`, with `--format html` for the page",
-    "stacks": "`driftwarden status --verbose` lists the stacks, watched or not",
-    "--download": "use `status --format html -o FOLDER/`",
-    "ocsf-compliance": "use `--format ocsf`",
-}
-"""What to do instead, by removed command, flag or value."""
 _MAX_SUMMARY_LENGTH: Final = 200
 _ARGUMENTS_KEY: Final = "driftwarden.arguments"
-
-
-def format_usage_error(error: click.ClickException, arguments: Sequence[str]) -> str:
-    """Return the error's message, or the replacement of the removed name that caused it."""
-    message = error.format_message()
-    given = {part for argument in arguments for part in argument.split("=")}
-    removed = [word for word in re.findall(r"[\w-]+", message) if word in given and word in REPLACEMENTS]
-    return f"{removed[0]} was removed: {REPLACEMENTS[removed[0]]}." if removed else message
 
 
 def format_current_command(*options: str) -> str:

@@ -17,7 +17,7 @@ from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_epilogs, completion
-from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup, format_usage_error
+from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup
 from driftwarden.cli.keep import keep
 from driftwarden.cli.options import (
     account_option,
@@ -61,9 +61,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         click.echo(no_args.ctx.get_help() if no_args.ctx else no_args.message, err=True)
         status = error_status
     except (DriftwardenError, click.ClickException) as error:
-        out.print_error(
-            format_usage_error(error, argv) if isinstance(error, click.ClickException) else str(error)
-        )
+        out.print_error(error.format_message() if isinstance(error, click.ClickException) else str(error))
         status = error_status
     except (KeyboardInterrupt, click.Abort):
         out.print_error("interrupted")

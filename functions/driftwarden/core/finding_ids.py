@@ -17,7 +17,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.model import StackId
 
 FINDING_ID_PATTERN: Final = r"^[0-9a-f]{12}-[0-9a-f]{8,24}$"
-"""Also matches the start of an id, which is what release 0.3.0 printed."""
+"""Also matches the start of an id, so that a command can say that it is cut off."""
 _FINDING_DIGITS: Final = 24
 """96 bits. Whoever edits a resource chooses the hashed names, and needs 2^48 hashes to find a collision."""
 _ROOT_DIGITS: Final = 6

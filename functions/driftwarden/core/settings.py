@@ -13,23 +13,6 @@ from pydantic import AfterValidator, ConfigDict, Strict
 from driftwarden.core.stacks import SourceKind
 
 ROLE_ARN_PATTERN: Final = r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$"
-REMOVED_SETTINGS: Final = {
-    "batch_reads": "delete it. Batch reads are always allowed; resource_types narrows a scanner's role",
-    "batch_window_seconds": "delete it. Change events are batched for 60 seconds",
-    "digest": "delete it. A fleet always groups its alerts",
-    "flexible_window_minutes": "delete it. Scans are spread over the interval that schedule sets",
-    "fold_seconds": "delete it. Change events are batched for 60 seconds",
-    "max_concurrency_per_region": "use max_concurrency. Each region is scanned one stack at a time",
-    "profile": "delete it. Only `drift --fleet` used it; scan another account with --profile or --role-arn",
-    "reserved_concurrency": "delete it. Scanners reserve no concurrency; max_concurrency limits a fleet",
-    "scanner_stacks": "delete it. Scanners are distributed over ten CloudFormation stacks, or more if needed",
-    "scans_at_once": "use max_concurrency",
-    "secret_keys": "use secret_kms_key_arns",
-    "spread_minutes": "delete it. Scans are spread over the interval that schedule sets",
-    "state_key": "use state_kms_key_arn",
-    "tolerated_failure_percentage": "delete it. Failed scans no longer stop a run",
-    "tolerated_failures": "delete it. Failed scans no longer stop a run",
-}
 """What to do instead, by the name of the setting."""
 
 

@@ -10,7 +10,6 @@ from typing import TypeVar
 from pydantic import BaseModel, ValidationError
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.settings import REMOVED_SETTINGS
 
 M = TypeVar("M", bound=BaseModel)
 
@@ -56,8 +55,6 @@ def _format_errors(source: str, text: str, error: ValidationError, example: str)
 
 
 def _describe_error(kind: str, message: str, name: str, example: str) -> str:
-    if kind == "extra_forbidden" and name in REMOVED_SETTINGS:
-        return f"this setting was removed; {REMOVED_SETTINGS[name]}"
     if kind == "extra_forbidden":
         return f"no such setting; {example} shows all of them"
     if kind == "list_type":

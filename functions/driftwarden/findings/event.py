@@ -69,7 +69,7 @@ class FindingEvent(VersionedModel):
         return StackId(self.account, self.region, self.stack, self.source)
 
     def complete_id(self) -> Self:
-        """Return the event with a complete finding id, if release 0.3.0 logged a short one."""
+        """Return the event with a complete finding id. The log is immutable, and old lines have short ids."""
         if not is_short_id(self.finding_id):
             return self
         return self.model_copy(

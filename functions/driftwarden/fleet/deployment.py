@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from pydantic import BaseModel, ValidationError
 
@@ -31,7 +31,7 @@ MEMBER_STACK: Final = "driftwarden-member"
 ORGANIZATION_STACK: Final = "driftwarden-organization"
 INITIAL_SCANNER_STACKS: Final = 10
 """Changing it moves the scanners of existing deployments, which replaces their roles and log groups."""
-_DEPENDENT_SUFFIX: Final = r"-(scanners-\d+|fleets|members)"
+_DEPENDENT_SUFFIX: Final = r"-(scanners-\d+|fleets)"
 
 
 class ScanTarget(BaseModel):
@@ -55,7 +55,6 @@ class StackScanTarget(ScanTarget):
 
     Attributes:
         owner: Empty if the stack has none, and None if a tag can set it.
-        event: The settings that a scanner of release 0.3.0 needs in each event.
     """
 
     account: str
@@ -64,7 +63,6 @@ class StackScanTarget(ScanTarget):
     state_bucket: str
     state_prefix: str
     owner: str | None = None
-    event: dict[str, Any] = {}
 
     @property
     def stack_id(self) -> StackId:
@@ -72,9 +70,9 @@ class StackScanTarget(ScanTarget):
 
 
 class FleetScanTarget(ScanTarget):
-    """The state machine of a fleet, and the function that scans its stacks. Release 0.3.0 omits that."""
+    """The state machine of a fleet, and the function that scans its stacks."""
 
-    scanner_arn: str = ""
+    scanner_arn: str
 
     def load_inventory(self, bucket: ReportBucket) -> StackInventory | None:
         """Return the stacks that the last run discovered, or None if there is no readable inventory.
@@ -104,7 +102,7 @@ class Deployment:
         """
         if self.main.installation is not Installation.CONFIG_FILE:
             return ()
-        found = self._describe_dependents(["fleets", "members"])
+        found = self._describe_dependents(["fleets"])
         numbers, modulus = [*range(1, INITIAL_SCANNER_STACKS + 1)], INITIAL_SCANNER_STACKS
         # A full group n moves half of its scanners to n + 10, then to n + 20, n + 40 and so on.
         while added := self._describe_dependents(f"scanners-{number}" for number in numbers):

@@ -103,7 +103,7 @@ class StackInventory(VersionedModel):
         exclusions: Those that the last run applied.
         reminder_seconds: The reminder intervals that the rule file set then.
         excluded: The members that they took out. One is reported as removed only when its exclusion ends.
-        listed_at: When the last run discovered the stacks; empty if an earlier release did.
+        listed_at: When the last run discovered the stacks; empty before the first run.
         selection: The fleet's `source`, `include` and `regions` in that run.
     """
 

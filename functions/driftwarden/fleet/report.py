@@ -40,7 +40,7 @@ class FindingRow(ExtensibleModel):
         summary: One sentence about what was found.
         reason: Why it has its severity.
         excerpts: The `path` of the part that differs, and its `expected` and `live` value as shortened,
-            redacted JSON. An absent value is omitted. Empty for a deletion, and if 0.3.0 last reported it.
+            redacted JSON. An absent value is omitted. Empty for a deletion, and if none was stored.
         variant: Equal for findings with the same path and live value, apart from their own names.
         report_key: Key of the page of the last scan that reported it, unless that is the stack's `reportKey`.
         state: Its lifecycle state. `unknown` means that the last scan could not check it.

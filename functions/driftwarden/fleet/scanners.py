@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, StackNotWatched
+from driftwarden.core.errors import DriftwardenError, StackNotWatched
 from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment import Deployment, StackScanTarget, translate_aws_errors
 from driftwarden.fleet.inventory import build_scan_request
@@ -26,7 +26,6 @@ def find_stack_scanner(deployment: Deployment, stack: StackId) -> StackScanner:
 
     Raises:
         StackNotWatched: The message says why.
-        ConfigurationError: The deployment's release cannot scan one stack of a fleet.
         PublishError: A fleet's inventory could not be read.
     """
     return get_stack_scanner(WatchedStacks(deployment.reports, deployment), stack)
@@ -39,11 +38,7 @@ def get_stack_scanner(watched: WatchedStacks, stack: StackId) -> StackScanner:
         reasons = " ".join(watched.explain_unwatched(StackQuery.from_stack(stack)))
         raise StackNotWatched(f"{stack.description} is not watched. {reasons}")
     if isinstance(target, StackScanTarget):
-        return StackScanner(target.arn, target.event | {"stack": stack.name, "region": stack.region})
-    if not target.scanner_arn:
-        raise ConfigurationError(
-            f"Upgrade the deployment to scan one stack, or scan the fleet {target.name}."
-        )
+        return StackScanner(target.arn, {"stack": stack.name, "region": stack.region})
     return StackScanner(target.scanner_arn, build_scan_request(target.name, stack))
 
 

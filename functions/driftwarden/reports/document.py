@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Literal, Self
+from typing import Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import StateNotFound
@@ -95,16 +95,6 @@ class Notice(ExtensibleModel):
     severity: SeverityLevel = SeverityLevel.HIGH
     logical_id: str = ""
     fingerprint: str = ""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _convert_kind(cls, content: Any) -> Any:
-        """Version 0.3.0 stored `coverageLost` and `eventMissed` in `newerKind`, beside another `kind`."""
-        if not isinstance(content, dict) or "newerKind" not in content:
-            return content
-        content = dict(content)
-        kind = content.pop("newerKind")
-        return content | {"kind": kind} if kind else content
 
     def append(self, sentence: str) -> Self:
         """Return the notice with a sentence added to its message."""

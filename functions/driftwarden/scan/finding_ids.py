@@ -40,7 +40,7 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
     for text in sorted(set(ids)):
         if is_short_id(text):
             raise UsageError(
-                f"The id {text} is cut off or from release 0.3.0, and too short to name only one finding. "
+                f"The id {text} is cut off, and too short to name only one finding. "
                 "Copy the complete id from `driftwarden status` or from a new scan."
             )
         if not (finding := next((item for item in findings if item.id == text), None)):

@@ -395,7 +395,6 @@ class TestInventory:
 
     @pytest.mark.parametrize("lost", ["findings/", "fleets/all/alerts.json", "fleets/all/inventory.json"])
     def test_lost_object_or_upgrade_starts_no_inventory(self, fleet: Shops, lost: str) -> None:
-        """Version 0.3.0 had no `alerts.json`."""
         for key in [key for key in fleet.account.objects if key.startswith(lost)]:
             del fleet.account.objects[key]
         fleet.deploy("Later")

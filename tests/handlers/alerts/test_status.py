@@ -154,11 +154,10 @@ def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: Watched
     assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
 
 
-def test_reads_the_bucket_of_the_first_release(stack: WatchedStack) -> None:
-    stack.objects = load_objects("0.3.0", "cdkd")
+def test_reads_the_bucket_of_the_oldest_supported_release(stack: WatchedStack) -> None:
+    stack.objects = load_objects("0.4.0", "cdkd")
     statuses = list_rows("--all")
     assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
-    assert list_rows(column="summary")[1:] == ["CodeSha256 drifted", "tag Cost drifted"]
 
 
 def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

@@ -215,12 +215,3 @@ def test_burst_record_keeps_unknown_fields(fleet: Shops) -> None:
     fleet.send_event("Shop1", "Logs")
     assert b"Shop1" in objects[key]
     assert objects[key].decode().count(UNKNOWN_FIELD) == before.decode().count(UNKNOWN_FIELD)
-
-
-@pytest.mark.parametrize("kind", ["coverageLost", "eventMissed"])
-def test_notice_that_was_stored_with_a_newer_kind_is_sent_with_it(stack: WatchedStack, kind: str) -> None:
-    stack.scan()
-    notice = {"kind": "findingHidden", "newerKind": kind, "message": "Stored by 0.3.0."}
-    update(stack, stack.get_key(HISTORY), pendingNotices=[notice])
-    (alert,) = stack.scan()
-    assert ([notice["kind"] for notice in alert["notices"]], stack.scan()) == ([kind], [])

@@ -306,17 +306,12 @@ def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
     assert len(gate.harness.alerts()) == 1
 
 
-@pytest.mark.parametrize("is_masked_in_run", [True, False], ids=["current run", "run of version 0.3.0"])
-def test_secrets_in_free_text_are_masked(
-    gate: Any, leaks: Callable[..., bool], monkeypatch: pytest.MonkeyPatch, *, is_masked_in_run: bool
-) -> None:
+def test_secrets_in_free_text_are_masked(gate: Any, leaks: Callable[..., bool]) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     gate.record(Tags=[{"Key": "login", "Value": "{{resolve:secretsmanager:db:SecretString:password}}"}])
     gate.drift("Orders")
     typed = "Vb27kQe90sLm4431"
-    reason, build_input = f"it is {SECRET}, or password={typed}", gate.run
-    if not is_masked_in_run:
-        monkeypatch.setattr(gate, "run", lambda plan: {**build_input(plan), "reason": reason})
+    reason = f"it is {SECRET}, or password={typed}"
     plan = gate.plan(reason=reason, requestedBy=f"ann {SECRET}")
     gate.request_approval(plan)
     gate.decide(plan, reason=f"checked token={typed}", decidedBy=f"bob password={typed}")

@@ -225,16 +225,6 @@ class TestFormats:
         result = run("drift", "Shop", *arguments)
         assert (result.status, result.out) == (1, "")
 
-    @pytest.mark.parametrize(
-        ("arguments", "message"),
-        [
-            ("drift --format=ocsf-compliance", "ocsf-compliance was removed: use `--format ocsf`"),
-            ("explain Shop Queue --who", "--who was removed: `explain` always shows"),
-        ],
-    )
-    def test_removed_name_gives_its_replacement(self, run: CliRunner, arguments: str, message: str) -> None:
-        assert message in run(*arguments.split()).err
-
     def test_fail_on_threshold(self, run: CliRunner) -> None:
         assert run("drift", "Shop", "--fail-on", "high").status == 0
         assert run("drift", "Shop", "--fail-on", "medium").status == 1

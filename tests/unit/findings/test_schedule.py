@@ -47,7 +47,7 @@ CASES: dict[str, tuple[dict[str, Any], bool]] = {
     "expired acceptance": ({"expires_on": "2026-03-01"}, True),
     "last day of an acceptance": ({"expires_on": "2026-03-02"}, False),
     "failing sink": ({"failing_sinks": {"eventBus": SCANNED}}, True),
-    "history of 0.3.0": ({"services": None}, True),
+    "history without services": ({"services": None}, True),
     "deployment": ({"revision": "old"}, True),
 }
 

@@ -158,7 +158,7 @@ class ExecutionVerifier:
         if (
             not open_inputs
             or run.name != plan.get("name")
-            or run.input not in _list_expected_inputs(open_inputs[-1], plan, parent.arn)
+            or run.input != _build_expected_input(open_inputs[-1], plan, parent.arn)
         ):
             raise UnverifiedInvocationError(
                 f"{run.arn} was not started by {parent.arn} as its input claims. No action was taken. "
@@ -201,22 +201,18 @@ class ExecutionVerifier:
         return result
 
 
-def _list_expected_inputs(
+def _build_expected_input(
     request_input: dict[str, Any], plan: dict[str, Any], request: str
-) -> list[dict[str, Any]]:
-    """Return the exact inputs that `revert` gives a run. Extra keys would reach every later state.
-
-    Version 0.3.0 passed the requester's reason instead of the masked one.
-    """
-    expected: dict[str, Any] = {
+) -> dict[str, Any]:
+    """Return the exact input that `revert` gives a run. Extra keys would reach every later state."""
+    return {
         **{name: plan.get(name) for name in ("planId", "number", "source", "requestedBy", "review")},
         **{name: request_input.get(name) for name in ("stack", "region")},
         **{name: plan[name] for name in ("account", "stack", "region") if name in plan},
+        "reason": (plan.get("review") or {}).get("reason"),
         "request": request,
         "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request,
     }
-    sources = (request_input, plan.get("review") or {})
-    return [{**expected, "reason": source["reason"]} for source in sources if "reason" in source]
 
 
 def _parse_object(text: Any) -> dict[str, Any]:

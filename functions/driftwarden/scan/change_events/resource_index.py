@@ -39,7 +39,8 @@ HashedName = frozenset[str]
 class IndexedResource(ExtensibleModel):
     """A resource's event source, event region and alternative names, each a list of hashed parts.
 
-    `parent_names` are those of the `names` that other resources can share. Version 0.3.0 did not store them.
+    `parent_names` are those of the `names` that other resources can share. An index that 0.4.0 kept
+    without scanning the stack again can lack them.
     """
 
     key_fields = ("logical_id",)

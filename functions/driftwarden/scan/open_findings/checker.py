@@ -87,7 +87,7 @@ class OpenFindingChecker:
         """List the findings of a resource that its next capture must not absorb."""
         found = []
         for finding in self._findings.get(logical_id, ()):
-            # Version 0.3.0 recorded no observation.
+            # Version 0.4.0 keeps an older finding without an observation until a scan reports it again.
             seen = finding.observation or Observation(parts=() if _may_be_absorbed(finding.kind) else None)
             if seen.parts is not None and finding.is_confirmed and not finding.remains_live:
                 found.append(

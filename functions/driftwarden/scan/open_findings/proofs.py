@@ -82,7 +82,7 @@ class UnreportedFinding:
     def _is_unchanged(self, *fields: str) -> bool:
         finding, before = self.finding, self.before
         is_unproven = finding.remains_live or (finding.observation and finding.observation.is_unproven)
-        # Version 0.3.0 recorded no identity.
+        # Version 0.4.0 keeps an older finding without an identity until a scan reports it again.
         is_same_resource = before.identity in ("", self.now.identity)
         return (
             is_same_resource

@@ -122,9 +122,9 @@ class ResourceSnapshot(ExtensibleModel):
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        tool_version: Only version 0.3.0 uses it, but the checksum of its snapshots includes it.
+        tool_version: Unused, but version 0.4.0 stores it and includes it in the checksum.
         open_findings: Likewise. It is emptied, because the finding history is the record of what is open.
-        values: Always empty. Version 0.3.0 cannot read a snapshot without it.
+        values: Likewise. It is always empty.
         unresolved: By the digest of their path.
         foreign_policies: Likewise.
         stack_tags: The (property, key) of each stack tag that the resource has had.
