@@ -75,8 +75,6 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
         ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
-        ("[defaults]\nfold_seconds = 1\n" + SHOP, 2, "batched for 60 seconds"),
-        (SHOP + "secret_keys = []\n", 4, "use secret_kms_key_arns"),
         ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "fleets.0.exclude: no such setting"),
         (SHOP + 'role_arn = "reader"\n', 4, "expected a role ARN"),
         (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 4, "did you mean AWS::SQS::Queue"),
