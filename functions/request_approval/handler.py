@@ -133,7 +133,7 @@ def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironm
     run, state = environment.require_run(execution, _LOCK_WAIT_STATE)
     locked = state.input.get("locked")
     reason = format_execution_error(locked if isinstance(locked, dict) else None) or ""
-    _publish(
+    _publish_progress(
         environment, build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
     )
     return {"notified": True}
@@ -201,7 +201,7 @@ def _record_outcome(
     if info.machine == environment.run_arn:
         record_outcome_events(outcome, environment)
     record_reverted_findings(outcome, environment)
-    _publish(environment, build_outcome_notification(outcome, links))
+    _publish_progress(environment, build_outcome_notification(outcome, links))
     uri = links.document.uri
     return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome.to_dict(), uri)}
 
@@ -243,12 +243,19 @@ def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     return {"planId": None, "number": None}
 
 
-def _publish(environment: GateEnvironment, notification: Alert) -> None:
+def _publish_progress(environment: GateEnvironment, notification: Alert) -> None:
+    """Publish a delay or an outcome. Nothing else may reach the outcomes topic."""
     publish_notification(environment.clients, environment.approvals_topic_arn, notification)
+    try:
+        if topic := environment.outcomes_topic_arn:
+            publish_notification(environment.clients, topic, notification)
+    except PublishError:
+        # An error would fail an execution whose revert succeeded.
+        logger.exception("Failed to publish to the outcomes topic")
 
 
 def _publish_request(environment: GateEnvironment, notification: Alert, plan: PlanContent) -> None:
-    _publish(environment, notification)
+    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
     try:
         if topic := environment.get_chat_topic(plan.stack_id):
             publish_to_chat(environment.clients, topic, build_request_message(notification, plan.stack_id))

@@ -162,6 +162,7 @@ class GateEnvironment(RevertEnvironment):
     """Environment variables of a gate function, and the services built from them."""
 
     approvals_topic_arn: str = Field(alias="APPROVALS_TOPIC_ARN", min_length=1)
+    outcomes_topic_arn: str | None = Field(alias="OUTCOMES_TOPIC_ARN", default=None)
     revert_arn: str = Field(alias="REVERT_ARN", min_length=1)
     run_arn: str = Field(alias="RUN_ARN", min_length=1)
     decide_arn: str = Field(alias="DECIDE_ARN", min_length=1)

@@ -12,9 +12,8 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from driftwarden.remediation.approval.documents import RunStatus
+from driftwarden.core.deployment_outputs import APPROVALS_OUTPUT, OUTCOMES_OUTPUT
 from driftwarden.remediation.approval.execution_verifier import STOPPED_STATUSES
-from driftwarden.remediation.approval.notification import WAITING_KIND
 
 from ..config.models import DeploymentConfig
 from ..iam import approval as approval_iam
@@ -55,12 +54,6 @@ class ApprovalWorkflow(Construct):
         defaults = shared.defaults
         subscribers = defaults.approval_subscriptions or defaults.alert_subscriptions
         approvals = NotificationTopic(self, "Approvals", key=shared.key, subscribers=subscribers)
-        requesters = [
-            subscriber for subscriber in defaults.outcome_subscriptions if subscriber not in subscribers
-        ]
-        approvals.add_filtered_subscriptions(
-            requesters, [WAITING_KIND, *(ending.value for ending in RunStatus)]
-        )
         self.topic = approvals.topic
         self._arns = self._build_arns()
         self.recorder = self._create_function(
@@ -93,6 +86,9 @@ class ApprovalWorkflow(Construct):
         self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
         """ARN of the revert role of the listed stacks in this account, if there are any."""
         configure_chat(self.requester, config)
+        # The approvals topic also gets the outcomes.
+        if others := [item for item in defaults.outcome_subscriptions if item not in subscribers]:
+            self._add_outcomes_topic(others)
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
         self.requesters, self.approvers = (
@@ -117,6 +113,19 @@ class ApprovalWorkflow(Construct):
         self._suppress_nag_findings()
         self._add_outputs()
 
+    def _add_outcomes_topic(self, subscribers: Sequence[str]) -> None:
+        """Create the topic for delays and outcomes. With a fixed name, a queue can allow it in advance."""
+        name = f"{self._shared.defaults.deployment}-outcomes"
+        outcomes = NotificationTopic(
+            self, "Outcomes", key=self._shared.key, subscribers=subscribers, name=name
+        )
+        arn = outcomes.topic.topic_arn
+        self.requester.function.add_environment("OUTCOMES_TOPIC_ARN", arn)
+        self.requester.role.add_to_policy(iam.PolicyStatement(actions=["sns:Publish"], resources=[arn]))
+        create_delivery_alarm(outcomes, outcomes.topic, "the outcome of a revert", self._shared.alarms)
+        description = "SNS topic for the delays and outcomes of reverts."
+        cdk.CfnOutput(self, OUTCOMES_OUTPUT, key=OUTCOMES_OUTPUT, value=arn, description=description)
+
     def _add_outputs(self) -> None:
         for key, value in {
             "RevertStateMachineArn": self.revert.state_machine_arn,
@@ -126,7 +135,7 @@ class ApprovalWorkflow(Construct):
             cdk.CfnOutput(self, key, key=key, value=value)
         requesters, approvers = self.requesters.managed_policy_arn, self.approvers.managed_policy_arn
         for key, value, description in (
-            ("ApprovalsTopicArn", self.topic.topic_arn, "SNS topic for approval requests and outcomes."),
+            (APPROVALS_OUTPUT, self.topic.topic_arn, "SNS topic for approval requests and outcomes."),
             ("RequesterPolicyArn", requesters, "IAM policy for people who only request reverts."),
             ("ApproverPolicyArn", approvers, "IAM policy for people who approve or reject reverts."),
         ):

@@ -33,6 +33,8 @@ class DeploymentDefaults(CommonSettings):
     """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
     """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
+    urgent_subscriptions: list[Subscriber] = []
+    """Subscribers, such as a pager, to the critical findings and lost watch of all owners."""
     alarm_subscriptions: list[Subscriber] = []
     """Subscribers to the alarms about Driftwarden itself. Defaults to `alert_subscriptions`."""
     heartbeat_url: HttpsUrl | None = None

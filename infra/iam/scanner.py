@@ -102,9 +102,7 @@ def build_output_statements(
     yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
     if watched.role_arn:
         account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
-        yield _allow(
-            "UpdateAccountStatus", ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], [account_status_arn]
-        )
+        yield _allow("UpdateAccountStatus", ["s3:GetObject", "s3:PutObject"], [account_status_arn])
     yield _allow(
         "PublishAlerts", [*ALERT_ACTIONS], [*outputs.topics, *([outputs.chat] if watched.chat else [])]
     )
@@ -143,22 +141,32 @@ def build_owner_topic_environment(defaults: DeploymentDefaults) -> dict[str, str
 
 def get_owner_topic_arns(defaults: DeploymentDefaults) -> list[str]:
     """Return a list with the ARN pattern of the owner topics; empty if there are no owners."""
-    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-    return [
-        f"arn:{cdk.Aws.PARTITION}:sns:{region_account}:{name}*"
-        for name in build_owner_topic_environment(defaults).values()
-    ]
+    return [_get_topic_arn(f"{prefix}*") for prefix in build_owner_topic_environment(defaults).values()]
 
 
 def get_chat_topic_arn(defaults: DeploymentDefaults) -> str:
     """Return the chat topic's ARN without creating a cross-stack reference."""
-    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-    return f"arn:{cdk.Aws.PARTITION}:sns:{region_account}:{get_chat_topic_name(defaults)}"
+    return _get_topic_arn(get_chat_topic_name(defaults))
 
 
 def get_chat_topic_name(defaults: DeploymentDefaults) -> str:
     """Return the fixed name of the chat topic."""
     return f"{defaults.deployment}-chat"
+
+
+def get_urgent_topic_arn(defaults: DeploymentDefaults) -> str:
+    """Return the urgent topic's ARN without creating a cross-stack reference."""
+    return _get_topic_arn(get_urgent_topic_name(defaults))
+
+
+def get_urgent_topic_name(defaults: DeploymentDefaults) -> str:
+    """Return the fixed name of the topic for pagers."""
+    return f"{defaults.deployment}-urgent"
+
+
+def get_alerts_queue_name(defaults: DeploymentDefaults) -> str:
+    """Return the fixed name of the queue that makes the coordinator send alerts."""
+    return f"{defaults.deployment}-alerts"
 
 
 def get_changes_queue_name(defaults: DeploymentDefaults) -> str:
@@ -169,6 +177,10 @@ def get_changes_queue_name(defaults: DeploymentDefaults) -> str:
 def get_queue_arn(name: str) -> str:
     """Return the ARN of one of the deployment's queues without creating a cross-stack reference."""
     return f"arn:{cdk.Aws.PARTITION}:sqs:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}:{name}"
+
+
+def _get_topic_arn(name: str) -> str:
+    return f"arn:{cdk.Aws.PARTITION}:sns:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}:{name}"
 
 
 def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> iam.PolicyStatement:

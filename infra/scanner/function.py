@@ -50,6 +50,7 @@ from ..iam.scanner import (
     get_report_arns,
     get_stack_id,
     get_state_arns,
+    get_urgent_topic_arn,
 )
 from ..iam.users import tag_scanner
 from ..shared.context import (
@@ -247,7 +248,11 @@ def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
     return ScannerOutputArns(
         reports=shared.reports.bucket_arn,
         control_bucket=shared.control.bucket_name,
-        topics=[shared.alerts.topic_arn, *get_owner_topic_arns(shared.defaults)],
+        topics=[
+            shared.alerts.topic_arn,
+            get_urgent_topic_arn(shared.defaults),
+            *get_owner_topic_arns(shared.defaults),
+        ],
         chat=get_chat_topic_arn(shared.defaults),
         dead_letter_queue=shared.dead_letter_queue.queue_arn,
         changes_queue=get_queue_arn(get_changes_queue_name(shared.defaults)),

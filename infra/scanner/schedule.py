@@ -80,7 +80,6 @@ class ScanSchedule(Construct):
             source=watched.source,
             state_bucket=get_state_bucket_name(watched),
             state_prefix=watched.state_prefix,
-            owner=None if defaults.owner_tag else watched.owner or "",
         )
         publish_scan_target(self, target)
 

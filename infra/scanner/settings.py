@@ -11,7 +11,13 @@ from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 
 from ..assets.settings_layer import add_settings
 from ..config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
-from ..iam.scanner import get_changes_queue_name, get_chat_topic_arn, get_state_bucket_name
+from ..iam.scanner import (
+    get_alerts_queue_name,
+    get_changes_queue_name,
+    get_chat_topic_arn,
+    get_state_bucket_name,
+    get_urgent_topic_arn,
+)
 from .schedule import compute_scan_interval
 
 
@@ -41,11 +47,12 @@ def add_fleet_settings(
     function: lambda_.Function, fleets: Sequence[ScheduledFleet], defaults: DeploymentDefaults
 ) -> None:
     """Configure the scanner or the coordinator of the fleets."""
-    _add(function, {fleet.name: _build_settings(fleet, defaults) for fleet in fleets})
+    queue = get_alerts_queue_name(defaults)
+    _add(function, {fleet.name: _build_settings(fleet, defaults, alerts_queue=queue) for fleet in fleets})
 
 
 def _build_settings(
-    table: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults, **location: Any
+    table: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults, **fields: Any
 ) -> ScannerSettings:
     # Not validated, because the values of the single template are tokens.
     return ScannerSettings.model_construct(
@@ -59,7 +66,8 @@ def _build_settings(
         security_hub=table.security_hub,
         event_bus=table.event_bus,
         chat_topic_arn=get_chat_topic_arn(defaults) if table.chat else None,
-        **location,
+        urgent_topic_arn=get_urgent_topic_arn(defaults),
+        **fields,
     )
 
 

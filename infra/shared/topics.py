@@ -1,8 +1,8 @@
-"""SNS topics for alerts, alarms, approvals, stack owners and chat channels."""
+"""SNS topics for alerts, alarms, approvals, stack owners, pagers and chat channels."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
@@ -22,6 +22,8 @@ class NotificationTopic(Construct):
     """Encrypted SNS topic with email, HTTPS and SQS subscriptions.
 
     Subscribed queues are not managed here; their own policy must allow `sqs:SendMessage` from the topic.
+    Subscriptions have no filter policy, because SNS does not promise the attributes of a message with
+    `MessageStructure=json` (SNS Developer Guide, "Amazon SNS message attributes").
     """
 
     def __init__(
@@ -31,19 +33,13 @@ class NotificationTopic(Construct):
         *,
         key: kms.IKey,
         subscribers: Iterable[str],
+        name: str | None = None,
     ) -> None:
         super().__init__(scope, construct_id)
-        self.topic = sns.Topic(self, "Topic", display_name="Driftwarden", master_key=key, enforce_ssl=True)
+        self.topic = sns.Topic(
+            self, "Topic", topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
+        )
         _subscribe(self.topic, subscribers)
-
-    def add_filtered_subscriptions(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
-        """Add SNS subscriptions filtered on the `kind` attribute.
-
-        Args:
-            subscribers: Email addresses, HTTPS URLs or SQS queue ARNs without an unfiltered subscription.
-            kinds: The `kind` values to deliver.
-        """
-        _subscribe(self.topic, subscribers, {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
 
     def allow_alarms(self) -> None:
         """Restore CloudWatch's publish access, which is lost when the default topic policy is replaced."""
@@ -101,11 +97,7 @@ class ChatTopic(Construct):
         )
 
 
-def _subscribe(
-    topic: sns.Topic,
-    subscribers: Iterable[str],
-    filter_policy: Mapping[str, sns.SubscriptionFilter] | None = None,
-) -> None:
+def _subscribe(topic: sns.Topic, subscribers: Iterable[str]) -> None:
     """Add subscriptions whose logical ids depend only on the topic and the endpoint.
 
     SNS has one subscription per endpoint. Under a new logical id, CloudFormation would create the same one
@@ -114,10 +106,10 @@ def _subscribe(
     for subscriber in dict.fromkeys(subscribers):
         subscription: sns.ITopicSubscription
         if subscriber.startswith("https://"):
-            subscription = subscriptions.UrlSubscription(subscriber, filter_policy=filter_policy)
+            subscription = subscriptions.UrlSubscription(subscriber)
         elif ":sqs:" in subscriber:
             queue = sqs.Queue.from_queue_arn(topic, subscriber, subscriber)
-            subscription = subscriptions.SqsSubscription(queue, filter_policy=filter_policy)
+            subscription = subscriptions.SqsSubscription(queue)
         else:
-            subscription = subscriptions.EmailSubscription(subscriber, filter_policy=filter_policy)
+            subscription = subscriptions.EmailSubscription(subscriber)
         topic.add_subscription(subscription)

@@ -16,15 +16,7 @@ from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.organization import READER_ROLE_NAME
-from driftwarden.reports.storage.keys import (
-    BURSTS,
-    FLEETS,
-    ORGANIZATION_KEY,
-    RUNS,
-    build_fleet_key,
-    build_rule_record_key,
-)
-from driftwarden.state.keys import ControlKeys
+from driftwarden.reports.storage.keys import FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name
 from ..config.models import DeploymentConfig, ScheduledFleet, WatchedStack
@@ -49,8 +41,10 @@ from ..iam.scanner import (
     get_event_bus_arn,
     get_owner_topic_arns,
     get_queue_arn,
+    get_urgent_topic_arn,
 )
 from ..iam.users import tag_scanner
+from ..scanner.alert_queue import AlertQueue
 from ..scanner.scan_queue import ScanQueue
 from ..scanner.schedule import (
     compute_scan_interval,
@@ -77,7 +71,6 @@ SCANNER_WRITE_PREFIXES = (
     "names",
     "ownership",
     "rules",
-    "accounts",
     "events/scan",
 )
 """Reports bucket prefixes that the fleet scanner writes to."""
@@ -137,6 +130,7 @@ class FleetInfrastructure(Construct):
         )
         for handler in (self._scanner, self._coordinator):
             add_fleet_settings(handler.function, config.fleets, config.defaults)
+        AlertQueue(self, "Alerts", shared=shared, scanner=self._scanner, coordinator=self._coordinator)
         if url := config.defaults.heartbeat_url:
             self._coordinator.function.add_environment("HEARTBEAT_URL", url)
         self._configure_exclusions()
@@ -179,7 +173,7 @@ class FleetInfrastructure(Construct):
         yield from allow_fleet_readers(self._fleets, self._reader.role_arn)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
-            resources=self._get_document_arns("running", "accounts"),
+            resources=self._get_document_arns("running"),
         )
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject"],
@@ -215,21 +209,26 @@ class FleetInfrastructure(Construct):
             actions=["s3:GetObject"], resources=self._get_document_arns("latest", "reports")
         )
         yield iam.PolicyStatement(
-            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings")
+            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings", "rules")
         )
         yield iam.PolicyStatement(
             actions=["s3:ListBucket"],
             resources=[self._reports],
-            conditions={"StringLike": {"s3:prefix": ["latest/*", "findings/*"]}},
+            conditions={"StringLike": {"s3:prefix": ["latest/*", "findings/*", "rules/*"]}},
         )
         yield from self._build_alert_statements()
 
     def _build_alert_statements(self) -> Iterator[iam.PolicyStatement]:
         defaults = self._shared.defaults
         chat = [get_chat_topic_arn(defaults)] if any(fleet.chat for fleet in self._fleets) else []
-        topics = [self._shared.alerts.topic_arn, *get_owner_topic_arns(defaults), *chat]
+        topics = [
+            self._shared.alerts.topic_arn,
+            get_urgent_topic_arn(defaults),
+            *get_owner_topic_arns(defaults),
+            *chat,
+        ]
         yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
-        yield allow_key_use(self._shared.key.key_arn, "s3", "sns")
+        yield allow_key_use(self._shared.key.key_arn, "s3", "sns", "sqs")
 
     def _get_document_arns(self, *kinds: str) -> list[str]:
         return [f"{self._reports}/{kind}/*" for kind in kinds]
@@ -258,16 +257,9 @@ class FleetInfrastructure(Construct):
             self._coordinator.function.node.add_dependency(self._reader, *reads)
 
     def _configure_exclusions(self) -> None:
-        """Let the coordinator read the rule file and announce its changes."""
-        control, role = self._shared.control, self._coordinator.role
-        self._coordinator.function.add_environment("CONTROL_BUCKET", control.bucket_name)
-        grant_control_read(role, control.bucket_arn)
-        record = build_rule_record_key(f"s3://{control.bucket_name}/{ControlKeys.ignore_rules}")
-        role.add_to_policy(
-            iam.PolicyStatement(
-                actions=["s3:GetObject", "s3:PutObject"], resources=[f"{self._reports}/{record}"]
-            )
-        )
+        """Let the coordinator read the rule file."""
+        self._coordinator.function.add_environment("CONTROL_BUCKET", self._shared.control.bucket_name)
+        grant_control_read(self._coordinator.role, self._shared.control.bucket_arn)
 
     def _configure_cloudformation(self) -> None:
         self._scanner.function.add_environment("CONTROL_BUCKET", self._shared.control.bucket_name)
@@ -276,13 +268,11 @@ class FleetInfrastructure(Construct):
 
     def _configure_change_events(self, fleets: list[ScheduledFleet]) -> None:
         name, indexes = get_changes_queue_name(self._shared.defaults), self._get_document_arns("names")
-        bursts = [f"{self._reports}/{build_fleet_key(fleet.name, BURSTS)}" for fleet in fleets]
         for statement in (
-            iam.PolicyStatement(actions=["s3:GetObject", "s3:PutObject"], resources=[*indexes, *bursts]),
+            iam.PolicyStatement(actions=["s3:GetObject", "s3:PutObject"], resources=indexes),
             iam.PolicyStatement(
                 actions=["sqs:GetQueueUrl", "sqs:SendMessage"], resources=[get_queue_arn(name)]
             ),
-            allow_key_use(self._shared.key.key_arn, "sqs"),
         ):
             self._scanner.role.add_to_policy(statement)
         concurrency = max(fleet.max_concurrency for fleet in fleets)
@@ -384,7 +374,7 @@ class FleetInfrastructure(Construct):
             self._coordinator.role,
             reason,
             *fleet_documents,
-            *self._get_document_arns("latest", "findings", "reports"),
+            *self._get_document_arns("latest", "findings", "reports", "rules"),
         )
         for function in (self._scanner, self._coordinator):
             suppress_all_resources(function.role, XRAY_JUSTIFICATION)

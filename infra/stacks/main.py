@@ -17,6 +17,7 @@ from driftwarden.core.deployment_outputs import (
     CHAT_OUTPUT,
     CONTROL_OUTPUT,
     REPORTS_OUTPUT,
+    URGENT_OUTPUT,
 )
 
 from ..approval.construct import ApprovalWorkflow
@@ -25,6 +26,7 @@ from ..config.models import DeploymentConfig
 from ..config.review import iter_warnings
 from ..iam.nag import suppress_wildcard_arns
 from ..iam.names import build_name_pattern
+from ..iam.scanner import get_urgent_topic_name
 from ..iam.users import UserPolicies
 from ..scanner.change_events import ChangeEventPipeline
 from ..scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
@@ -53,6 +55,13 @@ def create_deployment_resources(
         scope, "Alarms", key=key, subscribers=defaults.alarm_subscriptions or defaults.alert_subscriptions
     )
     alarms.allow_alarms()
+    urgent = NotificationTopic(
+        scope,
+        "Urgent",
+        key=key,
+        subscribers=defaults.urgent_subscriptions,
+        name=get_urgent_topic_name(defaults),
+    )
     users = UserPolicies(
         scope, reports=storage.bucket.bucket_arn, control=storage.control.bucket_arn, key=key.key_arn
     )
@@ -70,6 +79,7 @@ def create_deployment_resources(
         users=users,
     )
     create_delivery_alarm(alerts, alerts.topic, "an alert", common.alarms)
+    create_delivery_alarm(urgent, urgent.topic, "an urgent alert", common.alarms)
     for name, topic in OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults).topics.items():
         create_delivery_alarm(topic, topic, f"an alert of {name}", common.alarms)
     DeploymentMonitoring(
@@ -86,6 +96,7 @@ def create_deployment_resources(
         (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
+        (URGENT_OUTPUT, urgent.topic.topic_arn, "SNS topic for pagers: critical findings and lost watch."),
         (ALARMS_OUTPUT, common.alarms.topic_arn, "SNS topic for alarms about Driftwarden itself."),
     ):
         cdk.CfnOutput(scope, output, key=output, value=value, description=description)

@@ -196,9 +196,6 @@ def run_cdk(emulator: Emulator, *arguments: str, directory: Path = ROOT / "infra
 
 
 def _parse_alert(text: str) -> Alert:
-    envelope = json.loads(text)
-    body = json.loads(envelope["Message"])
-    attributes = {name: value["Value"] for name, value in envelope["MessageAttributes"].items()}
-    names = attributes.get("stack", "[]")
-    stacks = json.loads(names) if names.startswith("[") else [names]
-    return Alert(stacks=stacks, kind=attributes["kind"], body=body, raw=text)
+    body = json.loads(json.loads(text)["Message"])
+    names = body.get("stack", [])
+    return Alert(stacks=names if isinstance(names, list) else [names], kind=body["kind"], body=body, raw=text)

@@ -32,6 +32,7 @@ READER = "arn:aws:iam::444455556666:role/driftwarden-reader"
 CONFIG = f"""
 [defaults]
 alert_subscriptions = ["ops@example.com"]
+urgent_subscriptions = ["https://pager.example.com/sns"]
 alert_owners = {{ "team-shop" = ["shop@example.com"] }}
 
 [[fleets]]
@@ -205,7 +206,11 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
         resource["Endpoint"]: topics[resource["TopicArn"]["Ref"]].get("TopicName")
         for resource in fleets.find_resources("AWS::SNS::Subscription").values()
     }
-    assert topic_by_endpoint == {"shop@example.com": "Driftwarden-alerts-team-shop", "ops@example.com": None}
+    assert topic_by_endpoint == {
+        "shop@example.com": "Driftwarden-alerts-team-shop",
+        "https://pager.example.com/sns": "Driftwarden-urgent",
+        "ops@example.com": None,
+    }
     (scanner,) = [
         item["Environment"]["Variables"]
         for name, item in fleets.find_resources("AWS::Lambda::Function").items()
@@ -272,6 +277,59 @@ def test_forwarded_events_reach_the_scanner_one_at_a_time(fleets: SynthesizedApp
 def test_scanner_cannot_choose_what_change_events_start(fleets: SynthesizedApp) -> None:
     assert "lambda:InvokeFunction" not in collect_actions(fleets.get_allow_statements("ChangesWatcher"))
     for statement in fleets.get_allow_statements("Scanner"):
-        allowed = {"inventory.json"} if statement["Action"] == "s3:GetObject" else {"bursts.json"}
+        allowed = {"inventory.json"} if statement["Action"] == "s3:GetObject" else set()
         assert set(re.findall(r'/fleets/(?:[\w-]+/)?([^"]*)', json.dumps(statement))) <= allowed
-        assert "sqs:SendMessage" not in statement["Action"] or "-changes" in json.dumps(statement)
+        assert "sqs:SendMessage" not in statement["Action"] or re.search(
+            "-changes|AlertsQueue", json.dumps(statement)
+        )
+
+
+def find_actions(fleets: SynthesizedApp, role: str, resource: str) -> set[str]:
+    """Return the actions that a role may use on the resources whose JSON contains `resource`."""
+    return collect_actions(
+        [s for s in fleets.get_allow_statements(role) if resource in json.dumps(s["Resource"])]
+    )
+
+
+@pytest.mark.parametrize("role", ["Scanner", "Coordinator"])
+def test_functions_can_use_the_urgent_topic(fleets: SynthesizedApp, role: str) -> None:
+    assert "sns:Publish" in find_actions(fleets, role, ":Driftwarden-urgent")
+    assert {str(s.urgent_topic_arn).rpartition(":")[2] for s in fleets.get_settings(role).values()} == {
+        "Driftwarden-urgent"
+    }
+    assert "UrgentTopicArn" in fleets.templates["Driftwarden"]["Outputs"]
+
+
+def test_alerts_queue_invokes_the_coordinator_without_change_events(
+    write_config: ConfigWriter, tmp_path: Path
+) -> None:
+    app = synthesize(write_config('[[fleets]]\nname = "all"\nwatch_events = false\n'), tmp_path / "out")
+    (mapping,) = app.find_resources("AWS::Lambda::EventSourceMapping").values()
+    assert mapping["FunctionName"]["Ref"].startswith("Coordinator")
+    assert (mapping["BatchSize"], mapping["MaximumBatchingWindowInSeconds"]) == (1000, 30)
+    assert mapping["ScalingConfig"] == {"MaximumConcurrency": 2}
+    queue = app.find_resources("AWS::SQS::Queue")[mapping["EventSourceArn"]["Fn::GetAtt"][0]]
+    coordinator = app.find_resources("AWS::Lambda::Function")[mapping["FunctionName"]["Ref"]]
+    assert queue["VisibilityTimeout"] > coordinator["Timeout"] + mapping["MaximumBatchingWindowInSeconds"]
+    assert queue["QueueName"] == app.get_settings("Scanner")["all"].alerts_queue == "Driftwarden-alerts"
+    assert "Failures" in json.dumps(queue["RedrivePolicy"])
+    assert "KmsMasterKeyId" in queue
+    send = {"sqs:GetQueueUrl", "sqs:SendMessage"}
+    assert find_actions(app, "Scanner", "AlertsQueue") == send
+    assert find_actions(app, "Coordinator", "AlertsQueue") > {
+        *send,
+        "sqs:ReceiveMessage",
+        "sqs:DeleteMessage",
+    }
+    for role in ("Scanner", "Coordinator"):
+        keys = [s for s in app.get_allow_statements(role) if "kms:GenerateDataKey" in s["Action"]]
+        assert '"sqs.' in json.dumps(keys)
+
+
+def test_coordinator_keeps_the_rule_records_and_the_scanner_no_account_markers(
+    fleets: SynthesizedApp,
+) -> None:
+    assert find_actions(fleets, "Coordinator", "/rules/*") == {"s3:GetObject", "s3:PutObject"}
+    listings = [s for s in fleets.get_allow_statements("Coordinator") if s["Action"] == "s3:ListBucket"]
+    assert '"rules/*"' in json.dumps(listings)
+    assert not find_actions(fleets, "Scanner", "/accounts/")

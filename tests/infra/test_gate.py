@@ -13,7 +13,6 @@ import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
-from driftwarden.remediation.approval.documents import RunStatus
 from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import is_read_action
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
@@ -675,10 +674,13 @@ class TestConfiguration:
         )
         subscribed = assembly.find_resources("AWS::SNS::Subscription")
         (requester,) = (s for s in subscribed.values() if s["Endpoint"] == "dev@example.com")
-        assert requester["FilterPolicy"]["kind"] == [
-            "waitingForLock",
-            *(ending.value for ending in RunStatus),
-        ]
+        assert requester["TopicArn"] == variables["OUTCOMES_TOPIC_ARN"] != variables["APPROVALS_TOPIC_ARN"]
+        topic = assembly.find_resources("AWS::SNS::Topic")[requester["TopicArn"]["Ref"]]
+        assert topic["TopicName"] == "Driftwarden-outcomes"
+        assert collect_actions([s for s in allowed if s["Resource"] == requester["TopicArn"]]) == {
+            "sns:Publish"
+        }
+        assert not [s for s in subscribed.values() if "FilterPolicy" in s]
         assert [key[:4] for key, s in subscribed.items() if s["Endpoint"] == "ops@example.com"] == [
             "Aler",
             "Alar",

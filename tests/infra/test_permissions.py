@@ -213,6 +213,15 @@ def test_sink_permissions_are_opt_in_and_scoped(
     )
 
 
+@pytest.mark.parametrize("stack", STACKS)
+def test_listed_scanner_publishes_urgent_alerts_itself(example: SynthesizedApp, stack: str) -> None:
+    settings = example.get_settings(f"Scan{stack}")[""]
+    assert str(settings.urgent_topic_arn).endswith(":Driftwarden-urgent")
+    assert settings.alerts_queue is None
+    statement = find_statement(example.get_scanner_statements(stack), "PublishAlerts")
+    assert ":Driftwarden-urgent" in json.dumps(statement["Resource"])
+
+
 def test_sink_settings_are_per_stack(example: SynthesizedApp) -> None:
     for stack, is_connected in (("Shop", True), ("Billing", False)):
         settings = example.get_settings(f"Scan{stack}")[""]

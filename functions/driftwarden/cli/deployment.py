@@ -97,15 +97,21 @@ def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **op
 
 
 @click.command()
+@click.option(
+    "--send-test",
+    is_flag=True,
+    help="Also publish a test message to each topic, including the pager's. You need sns:Publish.",
+)
 @deployment_options
 @click.pass_obj
-def doctor(redactor: Redactor, /, *, deployment: str, profile: str | None, as_json: bool) -> int:
+def doctor(
+    redactor: Redactor, /, *, deployment: str, send_test: bool, profile: str | None, as_json: bool
+) -> int:
     """Check that a deployment scans and can send alerts.
 
     It changes nothing. Each warning or failure is followed by its fix.
     """
     from driftwarden.cli.commands.doctor import print_checks, run_checks
 
-    return print_checks(
-        run_checks(Clients(profile=profile), deployment), ConsoleOutput(json=as_json, redactor=redactor)
-    )
+    checks = run_checks(Clients(profile=profile), deployment, send_test=send_test)
+    return print_checks(checks, ConsoleOutput(json=as_json, redactor=redactor))

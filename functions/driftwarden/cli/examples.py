@@ -21,6 +21,7 @@ EXAMPLES: Final[Mapping[str, Mapping[str, str]]] = {
     "completion": {"completion bash >> ~/.bashrc": "Complete commands and options in bash"},
     "doctor": {
         "doctor": "Check the deployment named Driftwarden",
+        "doctor --send-test": "Also send a test message to each topic",
         "doctor --deployment Staging --json": "Check another one from a script",
     },
     "drift": {

@@ -51,18 +51,13 @@ class ScanTarget(BaseModel):
 
 
 class StackScanTarget(ScanTarget):
-    """The scanner of a listed stack.
-
-    Attributes:
-        owner: Empty if the stack has none, and None if a tag can set it.
-    """
+    """The scanner of a listed stack."""
 
     account: str
     region: str
     source: SourceKind = SourceKind.CDKD
     state_bucket: str
     state_prefix: str
-    owner: str | None = None
 
     @property
     def stack_id(self) -> StackId:

@@ -26,6 +26,8 @@ class ScannerSettings(JsonModel):
         owner: Owner to use if the stack has no tag with the key `owner_tag`.
         scan_interval_minutes: Longest time between two scheduled scans or runs; 0 if unknown.
         has_gate: Whether the approval gate reverts the stacks that have one of `revert_sources`.
+        urgent_topic_arn: ARN of the topic for pagers. It may have no subscriber.
+        alerts_queue: Name of the queue that makes the coordinator send a fleet's alerts between runs.
     """
 
     scan_target: str = ""
@@ -46,6 +48,8 @@ class ScannerSettings(JsonModel):
     security_hub: bool = False
     event_bus: str | None = None
     chat_topic_arn: str | None = None
+    urgent_topic_arn: str | None = None
+    alerts_queue: str | None = None
 
     @property
     def is_frequent(self) -> bool:

@@ -62,7 +62,6 @@ def deploy() -> None:
         region=REGION,
         state_bucket=BUCKET,
         state_prefix="cdkd",
-        owner="",
     )
     create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
     put_state("Shop", {})
@@ -175,28 +174,6 @@ def test_fails_without_a_subscriber(run: CliRunner, topic: str) -> None:
     deploy()
     boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription(topic))
     assert f"set {topic.lower()[:-1]}_subscriptions" in get_fixes(run)[f"subscriptions to {topic.lower()}"]
-
-
-@pytest.mark.parametrize(
-    ("topic", "policy", "passes"),
-    [
-        ("Alerts", {"severity": ["critical"], "stack": ["Shop"]}, True),
-        ("Alerts", {"severity": ["low"]}, False),
-        ("Alerts", {"stack": ["NotWatched"]}, False),
-        ("Alerts", {"owner": ["nobody"]}, False),
-        ("Alarms", {"severity": ["critical"]}, False),
-    ],
-)
-def test_fails_if_the_filters_block_critical_alerts_or_alarms(
-    run: CliRunner, topic: str, policy: dict[str, Any], passes: bool
-) -> None:
-    deploy()
-    boto3.client("sns").set_subscription_attributes(
-        SubscriptionArn=get_subscription(topic),
-        AttributeName="FilterPolicy",
-        AttributeValue=json.dumps(policy),
-    )
-    assert list(get_fixes(run)) == ([] if passes else [f"subscriptions to {topic.lower()}"])
 
 
 @pytest.mark.parametrize(("days", "status"), [(89, "ok"), (92, "warn")])

@@ -1,4 +1,4 @@
-"""The `doctor` command: read-only checks of a deployment."""
+"""The `doctor` command: checks of a deployment."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from typing import Final
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
 from driftwarden.cli.commands.doctor_check import Check, build_failure, catch_errors
+from driftwarden.cli.commands.doctor_delivery import send_test_messages
 from driftwarden.cli.commands.doctor_monitoring import check_monitoring
 from driftwarden.cli.commands.session import FAILED
 from driftwarden.cli.console import ConsoleOutput
@@ -67,14 +68,17 @@ def _format_check(result: Check) -> StyledLine:
     return StyledLine(f"{text} Fix: {result.fix}", "bad" if result.status == "fail" else "warn")
 
 
-def run_checks(clients: Clients, name: str) -> Iterator[Check]:
-    """Check the deployment `name`. A check that cannot run fails without stopping independent ones."""
+def run_checks(clients: Clients, name: str, *, send_test: bool = False) -> Iterator[Check]:
+    """Check the deployment `name`. A check that cannot run fails without stopping independent ones.
+
+    The checks only read, unless `send_test` asks for a test message on each topic.
+    """
     try:
         yield Check("ok", "credentials", f"Account {clients.account_id}, region {clients.region}.")
     except (ConfigurationError, CredentialsError) as error:
         yield build_failure("credentials", str(error))
         return
-    yield from catch_errors("deployment", _check_deployment(clients, name))
+    yield from catch_errors("deployment", _check_deployment(clients, name, send_test=send_test))
     yield _check_schema_age()
 
 
@@ -88,7 +92,7 @@ def _check_schema_age() -> Check:
     return Check("warn", "schemas", f"{message} Newer properties may not be compared.", fix)
 
 
-def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
+def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterator[Check]:
     deployment = find_deployment(clients, name)
     clients, installation = deployment.clients, deployment.main.installation
     scanners, fleets = deployment.list_targets(StackScanTarget), deployment.list_targets(FleetScanTarget)
@@ -112,6 +116,8 @@ def _check_deployment(clients: Clients, name: str) -> Iterator[Check]:
     yield from catch_errors("monitoring", check_monitoring(deployment))
     if any(target.uses_event_history for target in (*scanners, *fleets)):
         yield from catch_errors("CloudTrail event history", _check_event_history(clients))
+    if send_test:
+        yield from catch_errors("test messages", send_test_messages(deployment))
 
 
 def _check_sources(clients: Clients, scanners: Sequence[StackScanTarget], fix: str) -> Iterator[Check]:

@@ -2,33 +2,40 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Final
+from typing import Final
 
+from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.cli.commands.doctor_check import Check, catch_errors
-from driftwarden.core.answer import combine_any
-from driftwarden.core.deployment_outputs import ALARMS_OUTPUT, ALERTS_OUTPUT, CHAT_OUTPUT
-from driftwarden.core.exit_codes import DRIFTED
+from driftwarden.core.deployment_outputs import (
+    ALARMS_OUTPUT,
+    ALERTS_OUTPUT,
+    APPROVALS_OUTPUT,
+    CHAT_OUTPUT,
+    OUTCOMES_OUTPUT,
+    URGENT_OUTPUT,
+)
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.installation import Installation
-from driftwarden.core.model import UNKNOWN, StackId
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
-from driftwarden.notifications.filter_policy import matches_filter_policy
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
+from driftwarden.reports.storage.s3 import AWS_ERRORS
 
 _MAX_ALARM_NAMES: Final = 100
 """The limit of `AlarmNames` in DescribeAlarms."""
 _MAX_WORKERS: Final = 2
 """Lambda allows 15 control plane requests per second."""
 _MAX_LISTED_NAMES: Final = 5
-_CRITICAL_ALERT: Final[dict[str, Any]] = {
-    "kind": "drift",
-    "severity": "critical",
-    "change": "new",
-    "repeat": "false",
-    "exitStatus": DRIFTED,
+_LABEL_BY_OUTPUT: Final = {
+    ALERTS_OUTPUT: "alerts",
+    URGENT_OUTPUT: "urgent alerts",
+    CHAT_OUTPUT: "chat",
+    ALARMS_OUTPUT: "alarms",
+    APPROVALS_OUTPUT: "approvals",
+    OUTCOMES_OUTPUT: "outcomes",
 }
 
 
@@ -40,6 +47,18 @@ def check_monitoring(deployment: Deployment) -> Iterator[Check]:
     yield from catch_errors("alarms", _check_alarms(deployment, resources["AWS::CloudWatch::Alarm"]))
     topics, declared = resources["AWS::SNS::Topic"], len(resources["AWS::SNS::Subscription"])
     yield from catch_errors("subscriptions", _check_subscriptions(deployment, topics, declared))
+
+
+def label_own_topics(deployment: Deployment, topics: Sequence[str]) -> dict[str, str]:
+    """Return a label for each of Driftwarden's topics, by ARN.
+
+    Args:
+        deployment: Supplies the outputs that name the topics.
+        topics: ARNs of all topics in its stacks. In a user's own CDK app, some belong to the application.
+    """
+    outputs, prefix = deployment.main.outputs, get_owner_topic_prefix(deployment.main.name)
+    labels = {outputs[key]: label for key, label in _LABEL_BY_OUTPUT.items() if key in outputs}
+    return labels | {arn: name for arn in topics if (name := arn.rpartition(":")[2]).startswith(prefix)}
 
 
 def _check_schedules(deployment: Deployment) -> Iterator[Check]:
@@ -109,8 +128,7 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
     subscriptions = {topic: list(iter_subscriptions(deployment.clients, topic)) for topic in topics}
     has_chat = any(map(is_confirmed, subscriptions.get(outputs.get(CHAT_OUTPUT, ""), ())))
     alarms = outputs.get(ALARMS_OUTPUT, "")
-    labels = {alerts: "alerts", alarms: "alarms"}
-    critical_alerts = _list_critical_alerts(deployment)
+    labels = label_own_topics(deployment, topics)
     for topic, entries in subscriptions.items():
         topic_name = topic.rpartition(":")[2]
         name = f"subscriptions to {labels.get(topic, topic_name)}"
@@ -120,17 +138,16 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
             yield Check("fail", name, message, "Open the confirmation link that SNS sent.")
         elif not entries and topic == outputs.get(CHAT_OUTPUT) and deployment.main.is_template:
             yield Check("ok", name, "No chat channel is connected.")
+        elif not entries and topic == outputs.get(URGENT_OUTPUT):
+            yield Check("ok", name, "No pager is connected.")
         elif not entries:
             is_needed = (has_alerts and not has_chat) or topic == alarms
             setting = {alerts: "alert_subscriptions", alarms: "alarm_subscriptions"}.get(topic)
             advice = setting and deployment.main.installation.advise(f"set {setting}")
             fix = f"Subscribe to {topic}{f', or {advice}' if advice else ''}."
             yield Check("fail" if is_needed else "warn", name, "No subscriber.", fix)
-        elif has_alerts:
-            yield _check_filters(deployment, name, entries, critical_alerts, "critical alert")
-        elif topic == alarms:
-            # CloudWatch sets no message attributes.
-            yield _check_filters(deployment, name, entries, [{}], "alarm")
+        elif topic in labels:
+            yield _check_filters(deployment, name, entries)
         else:
             yield Check("ok", name, f"{len(entries)} confirmed.")
     if (lost := declared - sum(map(len, subscriptions.values()))) > 0:
@@ -138,46 +155,30 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
         yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
 
 
-def _list_critical_alerts(deployment: Deployment) -> list[dict[str, Any]]:
-    """Return the message attributes of a new critical finding in each watched stack."""
-    alerts = [
-        _describe_alert(scanner.stack_id, UNKNOWN if scanner.owner is None else scanner.owner or None)
-        for scanner in deployment.list_targets(StackScanTarget)
-    ]
-    for fleet in deployment.list_targets(FleetScanTarget):
-        if inventory := fleet.load_inventory(deployment.reports):
-            alerts += (_describe_alert(member.stack_id, UNKNOWN) for member in inventory.members)
-    return alerts or [
-        _CRITICAL_ALERT | dict.fromkeys(("stack", "region", "account", "source", "owner"), UNKNOWN)
-    ]
+def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Mapping[str, str]]) -> Check:
+    """Warn about filter policies on message attributes.
 
-
-def _describe_alert(stack: StackId, owner: object) -> dict[str, Any]:
-    location = {"stack": stack.name, "region": stack.region, "account": stack.account}
-    return {**_CRITICAL_ALERT, **location, "source": stack.source.value, "owner": owner}
-
-
-def _check_filters(
-    deployment: Deployment,
-    name: str,
-    subscriptions: Sequence[Mapping[str, str]],
-    messages: Sequence[Mapping[str, Any]],
-    noun: str,
-) -> Check:
+    SNS does not promise attributes with `MessageStructure=json` (SNS Developer Guide, "Amazon SNS message
+    attributes"). Alarms and chat messages have none.
+    """
     client = deployment.clients.retrying_client("sns")
-    settings = (
-        client.get_subscription_attributes(SubscriptionArn=entry["SubscriptionArn"])["Attributes"]
-        for entry in subscriptions
-    )
-    delivered = combine_any(
-        matches_filter_policy(attributes, message) for attributes in settings for message in messages
-    )
-    if delivered.is_yes:
+    filtered = []
+    for entry in subscriptions:
+        try:
+            settings = client.get_subscription_attributes(SubscriptionArn=entry["SubscriptionArn"])[
+                "Attributes"
+            ]
+        except AWS_ERRORS as error:
+            message = f"Could not read the filter of {_describe_endpoint(entry)} ({format_aws_error(error)})."
+            return Check("warn", name, message, "Check in the SNS console that it has no filter policy.")
+        has_policy = json.loads(settings.get("FilterPolicy") or "{}")
+        if has_policy and settings.get("FilterPolicyScope") != "MessageBody":
+            filtered.append(_describe_endpoint(entry))
+    if not filtered:
         return Check("ok", name, f"{len(subscriptions)} confirmed.")
-    fix = "Check the filter policies in the SNS console."
-    if delivered.is_no:
-        return Check("fail", name, f"The subscription filters let no {noun} through.", fix)
-    return Check("warn", name, f"The filters may let no {noun} through: {delivered.reason}.", fix)
+    message = f"A filter on message attributes may drop every message to {', '.join(filtered)}."
+    fix = "Remove the filter policy. To page only for critical findings, subscribe to the urgent topic."
+    return Check("warn", name, message, fix)
 
 
 def _describe_endpoint(subscription: Mapping[str, str]) -> str:

@@ -45,8 +45,6 @@ from driftwarden.remediation.approval.scope import describe_scope
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
 
-WAITING_KIND: Final = "waitingForLock"
-"""The `kind` of a lock-wait notification. Outcome notifications use the run status as their `kind`."""
 _SUBJECTS: Final = {
     RunStatus.REVERTED: "reverted",
     RunStatus.UNCONFIRMED: "applied, not yet confirmed",
@@ -183,7 +181,7 @@ def build_waiting_notification(
     """
     payload = {
         "schemaVersion": SCHEMA_VERSION,
-        "kind": WAITING_KIND,
+        "kind": "waitingForLock",
         "planId": plan_id,
         "number": number,
         **build_stack_fields(stack),

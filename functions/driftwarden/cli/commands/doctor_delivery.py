@@ -1,0 +1,77 @@
+"""`doctor --send-test`: publishes a test message to each topic of a deployment.
+
+It uses the caller's permissions. The viewer and responder policies do not allow `sns:Publish`, because
+anyone who has it can forge alerts.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, format_aws_error, get_error_code
+from driftwarden.cli.commands.doctor_check import Check, catch_errors
+from driftwarden.cli.commands.doctor_monitoring import label_own_topics
+from driftwarden.core.deployment_outputs import CHAT_OUTPUT
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.names import format_count
+from driftwarden.fleet.deployment import Deployment
+from driftwarden.notifications.alert.message import Alert, format_subject
+from driftwarden.notifications.sinks.chat import build_text_message
+from driftwarden.notifications.sinks.sns import (
+    is_confirmed,
+    iter_subscriptions,
+    publish_notification,
+    publish_to_chat,
+)
+
+_KIND: Final = "test"
+_DENIED_CODES: Final = ACCESS_DENIED_CODES | {"KMSAccessDenied"}
+"""SNS has its own code for a denied key (SNS API Reference, Publish)."""
+
+
+def send_test_messages(deployment: Deployment) -> Iterator[Check]:
+    """Publish to each topic that has a confirmed subscriber, and yield one check for every topic."""
+    topics = label_own_topics(deployment, deployment.list_resources()["AWS::SNS::Topic"])
+    for topic, label in topics.items():
+        name = f"test message to {label}"
+        yield from catch_errors(name, _send_test_message(deployment, topic, name))
+
+
+def _send_test_message(deployment: Deployment, topic: str, name: str) -> Iterator[Check]:
+    subscribers = sum(map(is_confirmed, iter_subscriptions(deployment.clients, topic)))
+    if not subscribers:
+        yield Check("warn", name, "Not sent: no confirmed subscriber.", f"To use it, subscribe to {topic}.")
+        return
+    alert = _build_test_alert(deployment, topic)
+    try:
+        if topic == deployment.main.outputs.get(CHAT_OUTPUT):
+            publish_to_chat(deployment.clients, topic, build_text_message(alert, note=""))
+        else:
+            publish_notification(deployment.clients, topic, alert)
+    except PublishError as error:
+        if get_error_code(error.__cause__) not in _DENIED_CODES:
+            raise
+        fix = (
+            f"Use credentials that allow sns:Publish on {topic}, and kms:GenerateDataKey and kms:Decrypt on "
+            "its key. The viewer and responder policies do not allow you to publish."
+        )
+        yield Check("fail", name, f"Denied ({format_aws_error(error.__cause__ or error)}).", fix)
+    else:
+        yield Check(
+            "ok", name, f"Published to {format_count(subscribers, 'subscriber')}. Check that it arrives."
+        )
+
+
+def _build_test_alert(deployment: Deployment, topic: str) -> Alert:
+    name = deployment.main.name
+    text = (
+        f"This is a test of the topic {topic}, sent by `driftwarden doctor --send-test`. No action is needed."
+    )
+    return Alert(
+        subject=format_subject("info", _KIND, name, "test message, no action is needed"),
+        text=text,
+        json=json.dumps({"kind": _KIND, "deployment": name, "topic": topic, "message": text}),
+        attributes={"kind": _KIND},
+    )

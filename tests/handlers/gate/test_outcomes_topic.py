@@ -1,0 +1,46 @@
+"""The outcomes topic gets the delays and outcomes of reverts, and nothing else."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import boto3
+import pytest
+
+
+def receive_kinds(gate: Any, topic: str) -> list[str]:
+    return [
+        json.loads(item["Message"])["kind"] for item in gate.harness.alerts() if item["TopicArn"] == topic
+    ]
+
+
+def test_gets_delays_and_outcomes_but_no_requests(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    sns = boto3.client("sns")
+    topic = sns.create_topic(Name="outcomes")["TopicArn"]
+    (inbox,) = sns.list_subscriptions_by_topic(TopicArn=gate.harness.topic)["Subscriptions"]
+    sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=inbox["Endpoint"])
+    monkeypatch.setenv("OUTCOMES_TOPIC_ARN", topic)
+    gate.drift()
+    plan = gate.plan()
+    gate.request_approval(plan)
+    assert gate.remind(plan) == {"reminded": True}
+    assert receive_kinds(gate, topic) == []
+    gate.decide(plan)
+    gate.wait(plan, Error="LockHeld", Cause="{}")
+    assert receive_kinds(gate, topic) == ["waitingForLock"]
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    assert receive_kinds(gate, topic) == ["reverted"]
+
+
+def test_failure_does_not_fail_the_revert(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("OUTCOMES_TOPIC_ARN", f"{gate.harness.topic}-missing")
+    gate.drift()
+    plan = gate.approved()
+    gate.execute(plan)
+    gate.verify(plan)
+    assert gate.notify(plan)["ending"] == "reverted"
+    assert receive_kinds(gate, gate.harness.topic) == ["reverted"]
+    assert "Failed to publish to the outcomes topic" in gate.harness.log()

@@ -1,0 +1,123 @@
+"""`doctor` checks the subscriptions of each topic, and sends test messages on request."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import boto3
+import pytest
+from botocore.exceptions import ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.doctor import run_checks
+from driftwarden.cli.commands.doctor_check import Check
+from tests.unit.cli.conftest import CliRunner
+from tests.unit.cli.test_doctor import INBOX, TOPICS, create_stack, get_subscription
+
+OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals", "Outcomes")
+OWN_TOPICS = (*OUTPUT_TOPICS, "Driftwarden-alerts-shop")
+APPLICATION_TOPIC = "Orders"
+
+pytestmark = pytest.mark.usefixtures("aws", "deployment")
+
+
+@pytest.fixture
+def deployment(aws: None) -> None:
+    """A stack with every topic of Driftwarden and one of an application. One queue subscribes to all."""
+    topics = [*OWN_TOPICS, APPLICATION_TOPIC]
+    outputs = {f"{topic}TopicArn": {"Ref": topic} for topic in OUTPUT_TOPICS}
+    boto3.client("s3").create_bucket(Bucket="reports")
+    boto3.client("sqs").create_queue(QueueName="inbox")
+    create_stack("Driftwarden", "Driftwarden: test", topics, ReportsBucket="reports", **outputs)
+    for topic in topics:
+        boto3.client("sns").subscribe(TopicArn=TOPICS + topic, Protocol="sqs", Endpoint=INBOX)
+
+
+def get_checks(clients: Clients | None = None, *, send_test: bool = False) -> dict[str, Check]:
+    checks = run_checks(clients or Clients(), "Driftwarden", send_test=send_test)
+    return {check.check: check for check in checks}
+
+
+def receive_messages() -> dict[str, dict[str, Any]]:
+    """Return the SNS envelopes in the queue, by topic name."""
+    sqs = boto3.client("sqs")
+    url = sqs.get_queue_url(QueueName="inbox")["QueueUrl"]
+    messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get("Messages", [])
+    envelopes = [json.loads(message["Body"]) for message in messages]
+    return {envelope["TopicArn"].removeprefix(TOPICS): envelope for envelope in envelopes}
+
+
+def make_failing_clients(operation: str, code: str) -> Clients:
+    """Return clients whose SNS operation fails for the alerts topic and its subscription."""
+
+    def fail(params: dict[str, Any], **_: Any) -> None:
+        if params.get("TopicArn", params.get("SubscriptionArn")).startswith(f"{TOPICS}Alerts"):
+            raise ClientError({"Error": {"Code": code, "Message": "No"}}, operation)
+
+    clients = Clients()
+    for region in (None, clients.region):
+        clients.retrying_client("sns", region).meta.events.register(
+            f"provide-client-params.sns.{operation}", fail
+        )
+    return clients
+
+
+def set_filter(topic: str, policy: dict[str, Any], scope: str) -> None:
+    for name, value in (("FilterPolicyScope", scope), ("FilterPolicy", json.dumps(policy))):
+        boto3.client("sns").set_subscription_attributes(
+            SubscriptionArn=get_subscription(topic), AttributeName=name, AttributeValue=value
+        )
+
+
+class TestSubscriptions:
+    @pytest.mark.parametrize("topic", [*OWN_TOPICS, APPLICATION_TOPIC])
+    def test_warns_about_an_attribute_filter_on_its_own_topics(self, topic: str) -> None:
+        set_filter(topic, {"severity": ["critical"]}, "MessageAttributes")
+        checks = [check for name, check in get_checks().items() if name.startswith("subscriptions")]
+        warnings = [(check.status, INBOX in check.message) for check in checks if check.status != "ok"]
+        assert warnings == ([("warn", True)] if topic in OWN_TOPICS else [])
+
+    @pytest.mark.parametrize(("policy", "scope"), [({}, "MessageAttributes"), ({"a": ["b"]}, "MessageBody")])
+    def test_accepts_a_removed_filter_and_a_body_filter(self, policy: dict[str, Any], scope: str) -> None:
+        set_filter("Alerts", policy, scope)
+        assert get_checks()["subscriptions to alerts"].status == "ok"
+
+    def test_warns_about_an_unreadable_filter_and_continues(self) -> None:
+        checks = get_checks(make_failing_clients("GetSubscriptionAttributes", "AuthorizationError"))
+        assert [checks[f"subscriptions to {name}"].status for name in ("alerts", "alarms")] == ["warn", "ok"]
+
+    def test_urgent_topic_needs_no_subscriber(self) -> None:
+        boto3.client("sns").unsubscribe(SubscriptionArn=get_subscription("Urgent"))
+        checks = get_checks(send_test=True)
+        assert checks["subscriptions to urgent alerts"].status == "ok"
+        test = checks["test message to urgent alerts"]
+        assert (test.status, test.message) == ("warn", "Not sent: no confirmed subscriber.")
+
+
+class TestSendTest:
+    def test_sends_nothing_without_the_option(self, run: CliRunner) -> None:
+        run("doctor")
+        assert receive_messages() == {}
+
+    def test_reaches_every_own_topic_and_no_other(self, run: CliRunner) -> None:
+        checks = run("doctor", "--send-test", "--json").reports["checks"]
+        statuses = [check["status"] for check in checks if check["check"].startswith("test message")]
+        assert statuses == ["ok"] * len(OWN_TOPICS)
+        messages = receive_messages()
+        assert set(messages) == set(OWN_TOPICS)
+        chat = json.loads(messages.pop("Chat")["Message"])
+        assert (chat["source"], chat["content"]["title"][:11]) == ("custom", "INFO [test]")
+        for envelope in messages.values():
+            assert envelope["Subject"].startswith("INFO [test] Driftwarden")
+            assert json.loads(envelope["Message"])["kind"] == "test"
+
+    @pytest.mark.parametrize(
+        ("code", "is_denial"),
+        [("AuthorizationError", True), ("KMSAccessDenied", True), ("KMSDisabled", False)],
+    )
+    def test_failure_names_its_cause_and_stops_no_other_topic(self, code: str, is_denial: bool) -> None:
+        check = get_checks(make_failing_clients("Publish", code), send_test=True)["test message to alerts"]
+        assert (check.status, code in check.message) == ("fail", True)
+        assert ("sns:Publish" in check.fix and "kms:GenerateDataKey" in check.fix) is is_denial
+        assert set(receive_messages()) == set(OWN_TOPICS) - {"Alerts"}
