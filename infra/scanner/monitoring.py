@@ -77,7 +77,7 @@ class DeploymentMonitoring(Construct):
             metric=failures.metric_approximate_number_of_messages_visible(
                 period=cdk.Duration.minutes(5), statistic="Maximum"
             ),
-            description="The dead-letter queue contains scans or alert requests that failed or could not be started.",
+            description="The dead-letter queue contains scans or alerts that failed or could not be started.",
             topic=topic,
         )
         create_alarm(

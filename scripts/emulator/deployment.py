@@ -197,5 +197,5 @@ def run_cdk(emulator: Emulator, *arguments: str, directory: Path = ROOT / "infra
 
 def _parse_alert(text: str) -> Alert:
     body = json.loads(json.loads(text)["Message"])
-    names = body.get("stack", [])
-    return Alert(stacks=names if isinstance(names, list) else [names], kind=body["kind"], body=body, raw=text)
+    stacks = [item["stack"] for item in (body, *body.get("findings", ())) if "stack" in item]
+    return Alert(stacks=list(dict.fromkeys(stacks)), kind=body["kind"], body=body, raw=text)

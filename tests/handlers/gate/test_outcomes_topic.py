@@ -15,12 +15,18 @@ def receive_kinds(gate: Any, topic: str) -> list[str]:
     ]
 
 
-def test_gets_delays_and_outcomes_but_no_requests(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def topic(gate: Any, monkeypatch: pytest.MonkeyPatch) -> str:
+    """The ARN of an outcomes topic that sends to the harness's queue."""
     sns = boto3.client("sns")
-    topic = sns.create_topic(Name="outcomes")["TopicArn"]
+    topic: str = sns.create_topic(Name="outcomes")["TopicArn"]
     (inbox,) = sns.list_subscriptions_by_topic(TopicArn=gate.harness.topic)["Subscriptions"]
     sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=inbox["Endpoint"])
     monkeypatch.setenv("OUTCOMES_TOPIC_ARN", topic)
+    return topic
+
+
+def test_gets_a_delay_but_no_request_or_reminder(gate: Any, topic: str) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
@@ -29,6 +35,11 @@ def test_gets_delays_and_outcomes_but_no_requests(gate: Any, monkeypatch: pytest
     gate.decide(plan)
     gate.wait(plan, Error="LockHeld", Cause="{}")
     assert receive_kinds(gate, topic) == ["waitingForLock"]
+
+
+def test_gets_the_outcome(gate: Any, topic: str) -> None:
+    gate.drift()
+    plan = gate.approved()
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
