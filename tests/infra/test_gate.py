@@ -677,9 +677,8 @@ class TestConfiguration:
         assert requester["TopicArn"] == variables["OUTCOMES_TOPIC_ARN"] != variables["APPROVALS_TOPIC_ARN"]
         topic = assembly.find_resources("AWS::SNS::Topic")[requester["TopicArn"]["Ref"]]
         assert topic["TopicName"] == "Driftwarden-outcomes"
-        assert collect_actions([s for s in allowed if s["Resource"] == requester["TopicArn"]]) == {
-            "sns:Publish"
-        }
+        on_topic = [s for s in allowed if requester["TopicArn"]["Ref"] in json.dumps(s["Resource"])]
+        assert collect_actions(on_topic) == {"sns:Publish"}
         assert not [s for s in subscribed.values() if "FilterPolicy" in s]
         assert [key[:4] for key, s in subscribed.items() if s["Endpoint"] == "ops@example.com"] == [
             "Aler",

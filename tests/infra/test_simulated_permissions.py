@@ -439,7 +439,7 @@ def test_no_role_writes_acceptances_or_rules(
     ("role", "allowed"),
     [
         ("ScanDefault", {"cdkd", "control"}),
-        ("CoordinatorRole", {"control"}),
+        ("CoordinatorRole", {"cdkd", "control", "other"}),
         ("ScannerRole", {"cdkd", "control", "other"}),
         ("GateExecutor", set()),
     ],

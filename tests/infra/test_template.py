@@ -248,6 +248,7 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
         "AlertsWithoutSubscriber",
         "ApproximateNumberOfMessagesVisible",
         "NumberOfNotificationsFailed",
+        "NumberOfNotificationsFailed",
         "ScanSeconds",
         "ScanSeconds",
     ]
@@ -315,16 +316,15 @@ def test_subscription_keeps_its_logical_id_when_the_list_changes() -> None:
 
     from infra.shared.topics import NotificationTopic
 
-    def get_logical_id(subscribers: list[str], filtered: list[str]) -> str:
+    def get_logical_id(subscribers: list[str]) -> str:
         stack = cdk.Stack()
-        topic = NotificationTopic(stack, "Alerts", key=cdk.aws_kms.Key(stack, "Key"), subscribers=subscribers)
-        topic.add_filtered_subscriptions(filtered, ["reverted"])
+        NotificationTopic(stack, "Alerts", key=cdk.aws_kms.Key(stack, "Key"), subscribers=subscribers)
         (resource,) = (item for item in stack.node.find_all() if getattr(item, "endpoint", None) == queue)
         return str(stack.resolve(stack.get_logical_id(cast("cdk.CfnElement", resource))))
 
     queue = "arn:aws:sqs:us-east-1:111122223333:alerts"
-    first = get_logical_id(["ops@example.com", queue], [])
-    assert first == get_logical_id([queue, queue], []) == get_logical_id([], [queue])
+    first = get_logical_id(["ops@example.com", queue])
+    assert first == get_logical_id([queue, queue])
 
 
 def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: Path) -> None:

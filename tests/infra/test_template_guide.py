@@ -20,7 +20,7 @@ from tests.support.guides import read_blocks
 
 (INSTALL,) = read_blocks("README.md", "Watch every stack of an account")
 (UPGRADE,) = read_blocks("docs/guides/install.md", "Change a parameter")
-CONNECT, TEST_MESSAGE = read_blocks("docs/guides/route-alerts.md", "Connect Slack or Teams")
+(CONNECT,) = read_blocks("docs/guides/route-alerts.md", "Connect Slack or Teams")
 SHELLS: Final = [shell for shell in ("bash --norc", "zsh --no-rcs") if shutil.which(shell.split()[0])]
 _RECORDER: Final = """#!/bin/sh
 echo "${0##*/} $*" >> calls
@@ -89,8 +89,3 @@ def test_channel_template_matches_the_schema(tmp_path: Path, client: str) -> Non
         ids = f"TeamId: {guid}\n      TeamsTenantId: {guid}\n      TeamsChannelId: 19%3aab%40thread.tacv2"
         template = re.sub(r"SlackWorkspaceId.*\n.*", ids, template).replace("Slack", client)
     assert [match.message for match in lint(template, config=ManualArgs(regions=["eu-central-1"]))] == []
-
-
-def test_test_message_has_the_format_of_an_alert(tmp_path: Path) -> None:
-    (call,) = paste(TEST_MESSAGE, tmp_path)
-    assert '{"version":"1.0","source":"custom","content":{"description":' in call

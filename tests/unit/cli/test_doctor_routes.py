@@ -52,7 +52,7 @@ def make_failing_clients(operation: str, code: str) -> Clients:
     """Return clients whose SNS operation fails for the alerts topic and its subscription."""
 
     def fail(params: dict[str, Any], **_: Any) -> None:
-        if params.get("TopicArn", params.get("SubscriptionArn")).startswith(f"{TOPICS}Alerts"):
+        if params.get("TopicArn", params.get("SubscriptionArn", "")).startswith(f"{TOPICS}Alerts"):
             raise ClientError({"Error": {"Code": code, "Message": "No"}}, operation)
 
     clients = Clients()
