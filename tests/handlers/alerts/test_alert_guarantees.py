@@ -1,4 +1,4 @@
-"""End reasons, suppression, reminders, the ignore file and corrupt objects, through the scanner handler."""
+"""End reasons, suppression, reminders, the ignore file and corrupt objects, through the handlers."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from tests.handlers.alerts.memory_aws import CALLER
+from tests.handlers.alerts.watched_fleet import FleetStack
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_FILE,
@@ -23,6 +24,24 @@ from tests.handlers.alerts.watched_stack import (
 )
 
 FUTURE = "9999-01-01T00:00:00Z"
+
+
+@pytest.fixture(params=[WatchedStack, FleetStack], ids=["listed", "fleet"])
+def stack(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    """A deployed stack after its first scan."""
+    watched: WatchedStack = request.param(monkeypatch)
+    assert (watched.scan(), watched.response["exitStatus"]) == ([], 0)
+    return watched
+
+
+def parametrize_stacks(*fleet_marks: pytest.MarkDecorator) -> pytest.MarkDecorator:
+    """Return a decorator that gives marks to the fleet's case of the fixture `stack`."""
+    cases = [WatchedStack, pytest.param(FleetStack, marks=fleet_marks)]
+    return pytest.mark.parametrize("stack", cases, ids=["listed", "fleet"], indirect=True)
+
+
+def expect_failure(reason: str) -> pytest.MarkDecorator:
+    return pytest.mark.xfail(reason=reason, strict=True)
 
 
 def edit(stack: WatchedStack, fault: str = "", **values: int) -> list[dict[str, Any]]:
@@ -138,7 +157,28 @@ def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
     assert (alert["exitStatus"], get_kinds(alert["notices"])) == (0, ["historyNotSaved"])
 
 
-@pytest.mark.parametrize("fault", ["PutObject findings/", "late PutObject findings/", "GetObject findings/"])
+@pytest.mark.parametrize(
+    ("stack", "fault"),
+    [
+        (WatchedStack, "PutObject findings/"),
+        (WatchedStack, "late PutObject findings/"),
+        (WatchedStack, "GetObject findings/"),
+        pytest.param(
+            FleetStack,
+            "PutObject findings/",
+            marks=expect_failure(
+                "the run sends a notice, but not the end of a finding that its scan alerted"
+            ),
+        ),
+        (FleetStack, "late PutObject findings/"),
+        pytest.param(
+            FleetStack,
+            "GetObject findings/",
+            marks=expect_failure("one unreadable history fails discovery, so the run scans nothing"),
+        ),
+    ],
+    indirect=["stack"],
+)
 def test_end_of_an_unsaved_finding_is_delivered(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, fault: str
 ) -> None:
@@ -151,6 +191,7 @@ def test_end_of_an_unsaved_finding_is_delivered(
     assert LEASE not in stack.objects
 
 
+@parametrize_stacks(expect_failure("discovery and the summary each send a message about the deleted stack"))
 def test_deleted_state_archives_findings_without_resolving_them(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -190,6 +231,7 @@ class TestFlapping:
         assert [alert["repeat"] for alert in stack.scan()] == [True]
 
 
+@parametrize_stacks(expect_failure("a fleet sends no `every-scan` alert during a deploy"))
 def test_every_scan_that_exits_1_or_2_can_alert(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     set_reminders(stack, monkeypatch, 'all = "every-scan"')
     assert not stack.scan()
@@ -264,6 +306,7 @@ class TestCorruptObjects:
     @pytest.mark.parametrize(
         ("key", "garbage"), [(HISTORY, FUTURE), (HISTORY, ""), (SNAPSHOT, {}), (LEASE, FUTURE), (LEASE, "z")]
     )
+    @parametrize_stacks(pytest.mark.slow)
     def test_no_field_stops_scans_or_resolves_a_finding(
         self, stack: WatchedStack, key: str, garbage: Any
     ) -> None:
@@ -292,6 +335,7 @@ class TestCorruptObjects:
         assert stack.response["exitStatus"] == 0
 
     @pytest.mark.parametrize("resources", [None, {"Child": 1}])
+    @parametrize_stacks(expect_failure("discovery reports the nested stack as no longer watched"))
     def test_unreadable_parent_does_not_prove_a_destroy(self, stack: WatchedStack, resources: Any) -> None:
         child = STATE.replace("Shop", "Shop~Child")
         stack.objects[child] = stack.objects[STATE].replace(b'"Shop"', b'"Shop~Child"')

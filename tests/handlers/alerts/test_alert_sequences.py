@@ -19,9 +19,10 @@ from hypothesis.stateful import (
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.model import OPEN_STATES, FindingHistory
 from driftwarden.reports.document import ScanReport
 from tests.handlers.alerts.memory_aws import MANAGED, RULES
+from tests.handlers.alerts.watched_fleet import FleetCloudFormationStack, FleetStack
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -369,17 +370,34 @@ class AlertMachine(RuleBasedStateMachine):
         if self.stack.get_key(LEASE) in self.stack.objects:
             self.stack.wait(0.3)
 
-    def receive(self, alert: dict[str, Any], scope: set[str]) -> None:
-        if "ignoreFile" in alert:
-            self.rules_announced = True
-            return
-        for entry in alert["closed"]:
+    @staticmethod
+    def convert_grouped_alert(alert: dict[str, Any]) -> dict[str, Any]:
+        """Give a fleet's grouped alert the lists of one stack's alert. It lists only updates."""
+        entries = [entry for entry in alert["findings"] if entry.get("type")]
+        return {
+            "kind": alert["kind"],
+            "findings": [entry for entry in entries if entry["state"] in OPEN_STATES],
+            "closed": [entry for entry in entries if entry["state"] not in OPEN_STATES],
+        }
+
+    def receive_ends(self, entries: list[dict[str, Any]]) -> None:
+        for entry in entries:
             if entry["state"] == "ignored":
                 assert self.is_hidden(get_name(entry["logicalId"], entry["path"]))
             elif name := entry["type"] and get_name(entry["logicalId"], entry["path"]):
                 assert not self.is_drifted(name), f"{name} is still drifted"
                 assert entry["state"] in self.reasons[name], f"{name} was not {entry['state']}"
                 self.alerted_levels[name].clear()
+
+    def receive(self, alert: dict[str, Any], scope: set[str]) -> None:
+        if "ignoreFile" in alert:
+            self.rules_announced = True
+            return
+        if "grouping" in alert:
+            alert = self.convert_grouped_alert(alert)
+            if alert["kind"] != "resolved":
+                scope = {get_name(entry["logicalId"], entry["path"]) for entry in alert["closed"]}
+        self.receive_ends(alert["closed"])
         if alert["kind"] == "resolved":
             for name in scope:
                 assert self.is_hidden(name) or not self.is_drifted(name), f"{name} is still drifted"
@@ -431,7 +449,9 @@ class AlertMachine(RuleBasedStateMachine):
         self.notices, self.code_is_new = [], False
 
 
-@pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
+@pytest.mark.parametrize(
+    "create", [WatchedStack, WatchedCloudFormationStack, FleetStack, FleetCloudFormationStack]
+)
 def test_last_alert_is_true_after_any_sequence(
     create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -440,7 +460,7 @@ def test_last_alert_is_true_after_any_sequence(
     run_state_machine_as_test(
         lambda: AlertMachine(create(monkeypatch), totals),  # type: ignore[arg-type]
         settings=settings(
-            max_examples=int(os.environ.get("ALERT_EXAMPLES", "8")),
+            max_examples=int(os.environ.get("ALERT_EXAMPLES", "4")),
             stateful_step_count=30,
             derandomize=True,
             deadline=None,

@@ -278,13 +278,17 @@ class WatchedStack(MemoryAws):
     def delete_neighbour(self) -> None:
         del self.api.stacks["Team"]
 
+    def list_timed_keys(self) -> set[str]:
+        """Return the keys of the objects whose times `wait` moves."""
+        return self.objects.keys() & {self.get_key(HISTORY), self.get_key(LEASE)}
+
     def wait(self, hours: float) -> None:
-        """Advance the clock by moving the times in the history and the lease back."""
+        """Advance the clock by moving the times in stored objects back."""
 
         def shift(match: re.Match[bytes]) -> bytes:
             return (datetime.fromisoformat(match[0].decode()) - timedelta(hours=hours)).isoformat().encode()
 
-        for key in self.objects.keys() & {self.get_key(HISTORY), self.get_key(LEASE)}:
+        for key in self.list_timed_keys():
             self.objects[key] = re.sub(rb"2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\d", shift, self.objects[key])
 
 
