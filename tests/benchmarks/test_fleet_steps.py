@@ -1,0 +1,181 @@
+"""Measure the memory and CPU time of discovery and the summary, for 10,000 stacks with 12 findings each.
+
+The real scanner scans one stack, and its results are copied for the others. Each step then runs in a new
+process (see `fleet_step.py`). Set FLEET_STEP_STACKS to another multiple of 200 to change the number of stacks.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from itertools import product
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from coordinate_fleet.handler import handler as coordinate
+from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.model import FindingHistory
+from driftwarden.fleet.inventory import build_scan_request
+from driftwarden.fleet.settings import SETTINGS_ENV_VAR
+from driftwarden.reports.storage.keys import FLEETS, HISTORIES, build_history_key, build_latest_key
+from scan_stack.handler import handler as scan_stack
+from scripts.emulator.server import ROOT
+from tests.benchmarks.fleet_step import CONTEXT, DiskBucket
+from tests.handlers.alerts.memory_aws import ACCOUNT
+from tests.handlers.alerts.tool_estate import REGION, MemoryAccount, build_queue
+from tests.support.cli import use_fake_credentials
+
+STACKS: Final = int(os.environ.get("FLEET_STEP_STACKS", "10000"))
+FINDINGS: Final = 12
+MAX_MEGABYTES: Final = 400
+MAX_SECONDS: Final = 120
+
+_ACCOUNTS: Final = [str(111122220000 + number) for number in range(50)]
+"""Enough that no account reaches `MAX_BYTES_PER_ACCOUNT`."""
+_REGIONS: Final = [REGION, "us-west-2", "eu-west-1", "eu-central-1"]
+_NAMES: Final = [f"orders-service-{n:04}" for n in range(STACKS // len(_ACCOUNTS) // len(_REGIONS))]
+_ORIGINAL: Final = StackId(ACCOUNT, REGION, "orders-service-original", SourceKind.CLOUDFORMATION)
+_SUFFIX: Final = "F00DCAFE"
+"""Ends every logical and physical id. Each copy gets its own, so that stacks do not share these strings."""
+_COMMAND: Final = [sys.executable, "-m", "tests.benchmarks.fleet_step"]
+_ENVIRONMENT: Final = {
+    "REPORTS_BUCKET": "reports",
+    "ALERTS_TOPIC_ARN": f"arn:aws:sns:{REGION}:{ACCOUNT}:alerts",
+    "OWN_READER_ARN": f"arn:aws:iam::{ACCOUNT}:role/driftwarden-own",
+    "METRICS": "none",
+    "PYTHONPATH": os.pathsep.join((str(ROOT / "functions"), str(ROOT))),
+    SETTINGS_ENV_VAR: json.dumps({"all": {"scanIntervalMinutes": 75}}),
+}
+
+
+class LargeFleet:
+    """A fleet whose reports bucket is a directory."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._bucket = DiskBucket(directory)
+        self._started = datetime.now(UTC).isoformat()
+
+    def build_event(self, step: str, run: str, **table: Any) -> dict[str, Any]:
+        return {
+            "step": step,
+            "run": run,
+            "started": self._started,
+            "executionInput": {"scheduledTime": self._started},
+            "fleet": {"name": "all", "source": "cloudformation", "regions": _REGIONS, **table},
+        }
+
+    def run_step(self, step: str, run: str) -> Any:
+        """Run a step in a new process, and return its `response`, `megabytes`, `seconds` and `calls`."""
+        roles = [f"arn:aws:iam::{account}:role/driftwarden-reader" for account in _ACCOUNTS]
+        request = {"event": self.build_event(step, run, role_arns=roles), "stacks": _NAMES}
+        (self._directory / "request.json").write_text(json.dumps(request))
+        subprocess.run([*_COMMAND, str(self._directory)], check=True)
+        return json.loads((self._directory / "result.json").read_bytes())
+
+    def copy_results(self, objects: dict[str, bytes]) -> None:
+        """Store the history and the latest report of the original stack for every stack of the fleet."""
+        history = FindingHistory.parse(objects[build_history_key(_ORIGINAL)])
+        assert len(history.open_findings) == FINDINGS
+        original = list(_list_identifiers(history, _ORIGINAL, _SUFFIX))
+        pattern = re.compile(f"({'|'.join(original)})")
+        texts = {
+            build_key: pattern.split(objects[build_key(_ORIGINAL)].decode())
+            for build_key in (build_latest_key, build_history_key)
+        }
+        for number, place in enumerate(product(_ACCOUNTS, _REGIONS, _NAMES)):
+            stack = StackId(*place, SourceKind.CLOUDFORMATION)
+            own = dict(zip(original, _list_identifiers(history, stack, f"{number:08X}"), strict=True))
+            for build_key, parts in texts.items():
+                self._bucket.get_path(build_key(stack)).write_text("".join(own.get(p, p) for p in parts))
+
+    def touch_histories(self, step: int) -> None:
+        """Give every n-th history a new ETag, as a scan does."""
+        for key in self._bucket.list_keys(HISTORIES)[::step]:
+            self._bucket.get_path(key).touch()
+
+    def wait(self, days: int) -> None:
+        """Move all stored times back, except those of the last scans. Every history gets a new ETag."""
+
+        def shift(match: re.Match[str]) -> str:
+            day = datetime.fromisoformat(match[2]) - timedelta(days=days)
+            return match[0] if match[1] else f'"{day:%Y-%m-%d}T'
+
+        pattern = re.compile(r'("(?:scannedAt|updatedAt|lastSeen)": ?)?"(\d{4}-\d\d-\d\d)T')
+        for key in (*self._bucket.list_keys(HISTORIES), *self._bucket.list_keys(FLEETS)):
+            path = self._bucket.get_path(key)
+            path.write_text(pattern.sub(shift, path.read_text()))
+
+
+def _list_identifiers(history: FindingHistory, stack: StackId, suffix: str) -> Iterator[str]:
+    """Yield the strings that differ between the copies of a history."""
+    yield from (stack.account, stack.region, stack.name, suffix)
+    for finding in history.findings:
+        logical_id = finding.logical_id.replace(_SUFFIX, suffix)
+        yield compute_finding_key(stack, logical_id, finding.path)
+        yield compute_finding_id(stack, logical_id, finding.path)
+
+
+def _scan_original(fleet: LargeFleet) -> dict[str, bytes]:
+    """Scan a stack whose queues all have a tag that its template lacks, and return the stored objects."""
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        account = MemoryAccount(monkeypatch)
+        queues = {
+            f"OrderQueue{n}{_SUFFIX}": build_queue(f"{_ORIGINAL.name}-OrderQueue{n}-{_SUFFIX}")
+            for n in range(FINDINGS)
+        }
+        for name, entry in account.deploy(_ORIGINAL.name, **queues).template["Resources"].items():
+            entry["Metadata"] = {"aws:cdk:path": f"{_ORIGINAL.name}/{name}/Resource"}
+            account.get(_ORIGINAL.name, name)["tags"] = {"cost-center": "platform-1234"}
+        coordinate(fleet.build_event("discover", "original"), CONTEXT)
+        scan_stack(build_scan_request("all", _ORIGINAL), CONTEXT)
+        return account.objects
+
+
+def _format_table(results: dict[str, Any]) -> str:
+    lines = [f"\n{f'{STACKS:,} stacks':<32}{'MB':>6}{'CPU s':>8}{'Reads':>8}{'Writes':>8}{'Messages':>10}"]
+    for name, result in results.items():
+        reads, writes, messages = (result["calls"].get(n, 0) for n in ("GetObject", "PutObject", "Publish"))
+        lines.append(
+            f"{name:<32}{result['megabytes']:>6}{result['seconds']:>8}{reads:>8}{writes:>8}{messages:>10}"
+        )
+    return "\n".join([*lines, f"{'Limit':<32}{MAX_MEGABYTES:>6}{MAX_SECONDS:>8}"])
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
+def test_discovery_and_summary_of_a_large_fleet(
+    benchmark: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    use_fake_credentials(monkeypatch, REGION)
+    for name, value in _ENVIRONMENT.items():
+        monkeypatch.setenv(name, value)
+    fleet, results = LargeFleet(tmp_path), dict[str, Any]()
+
+    def run() -> None:
+        results["Discovery, first run"] = fleet.run_step("discover", "first")
+        fleet.copy_results(_scan_original(fleet))
+        results["Summary, first run"] = fleet.run_step("summarize", "first")
+        results["Discovery, later run"] = fleet.run_step("discover", "second")
+        fleet.touch_histories(24)  # An hourly run has this share of the daily scans.
+        results["Summary, steady state"] = fleet.run_step("summarize", "second")
+        fleet.wait(days=8)
+        results["Summary, weekly reminder"] = fleet.run_step("summarize", "third")
+
+    benchmark.pedantic(run, rounds=1, iterations=1)
+    benchmark.extra_info.update(results)
+    with capsys.disabled():
+        print(_format_table(results))
+    summaries = [result for name, result in results.items() if name.startswith("Summary")]
+    assert results["Discovery, later run"]["response"]["found"] == STACKS
+    for totals in (summary["response"]["totals"] for summary in summaries):
+        assert (totals["stacks"], totals["notScanned"], totals["byLevel"]["good"]) == (STACKS, 0, 0)
+    assert ["Publish" in summary["calls"] for summary in summaries] == [True, False, True]
+    assert max(result["megabytes"] for result in results.values()) < MAX_MEGABYTES
