@@ -20,20 +20,10 @@ from coordinate_fleet.listings import (
 from coordinate_fleet.metrics import emit_fleet_metrics
 from coordinate_fleet.schedule import flag_missed_scans
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.fleet.collect import (
-    MAX_BYTES_PER_ACCOUNT,
-    StoredResults,
-    find_unwatched_accounts,
-    find_unwatched_buckets,
-)
+from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_fleet_rows
 from driftwarden.fleet.inventory import MemberAccounts
 from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import (
-    FleetReport,
-    UnreadableSource,
-    UnwatchedItem,
-    build_fleet_report,
-)
+from driftwarden.fleet.report import UnreadableSource, UnwatchedItem, build_fleet_report
 from driftwarden.reports.storage.keys import build_fleet_key
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
@@ -55,10 +45,11 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     bucket, name = environment.open_bucket(), event.name
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
-    cached = previous.stacks if (previous := bucket.load(key, FleetReport)) else ()
-    rows = StoredResults(bucket).collect_rows(members, cached, now, MAX_BYTES_PER_ACCOUNT)
+    rows, previous = load_fleet_rows(bucket, key, members, now)
+    owners = (row.owner or members[row.stack_id].owner for row in rows)
     rows = [
-        row if row.owner else row.model_copy(update={"owner": members[row.stack_id].owner}) for row in rows
+        row if owner == row.owner else row.model_copy(update={"owner": owner})
+        for row, owner in zip(rows, owners, strict=True)
     ]
     rows, waiting = flag_missed_scans(event, bucket, rows, members)
     # First, so that no other failure delays them.

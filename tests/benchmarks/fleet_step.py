@@ -2,8 +2,8 @@
 
 Usage: python -m tests.benchmarks.fleet_step DIRECTORY
 
-The directory has `request.json` and the objects of the reports bucket, and gets `result.json`. Objects stay on
-disk and no test library is imported, so the memory is the function's own.
+The directory has `request.json` and the objects of the reports bucket, and gets `result.json`. Objects stay
+on disk and no test library is imported, so the memory is the function's own.
 """
 
 from __future__ import annotations

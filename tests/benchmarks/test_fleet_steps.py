@@ -1,7 +1,7 @@
 """Measure the memory and CPU time of discovery and the summary, for 10,000 stacks with 12 findings each.
 
 The real scanner scans one stack, and its results are copied for the others. Each step then runs in a new
-process (see `fleet_step.py`). Set FLEET_STEP_STACKS to another multiple of 200 to change the number of stacks.
+process (see `fleet_step.py`). Set FLEET_STEP_STACKS to another multiple of 200 to change the size.
 """
 
 from __future__ import annotations

@@ -11,6 +11,7 @@ import hashlib
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import Final
 
 from driftwarden.core.errors import UsageError
@@ -78,6 +79,7 @@ def find_stack(
     return matches[0] if matches else None
 
 
+@lru_cache(maxsize=64)
 def _digest_stack(stack: StackId) -> str:
     root = replace(stack, name=stack.ref.root.name)
     return compute_finding_key(root)[:_ROOT_DIGITS] + compute_finding_key(stack)[_ROOT_DIGITS:12]

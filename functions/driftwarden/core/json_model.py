@@ -4,6 +4,7 @@ Scanner modules that define models avoid `from __future__ import annotations`, b
 each string annotation on every cold start.
 """
 
+from functools import lru_cache
 from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, ConfigDict
@@ -12,6 +13,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 
 
+@lru_cache(maxsize=256)  # The findings of a stack have only a few different times.
 def _validate_timestamp(text: str) -> str:
     if format_timestamp(parse_timestamp(text)) != text:
         raise ValueError("expected a timestamp such as 2025-01-31T08:15:00Z")

@@ -130,6 +130,23 @@ class StoredResults:
         )
 
 
+def load_fleet_rows(
+    reports: ReportBucket, key: str, stacks: Collection[StackId], now: datetime
+) -> tuple[list[StackRow], FleetReport | None]:
+    """Return the rows of a fleet's stacks, and its previous report. Raises `PublishError` if S3 fails.
+
+    A large fleet has no memory for two versions of every finding. The outdated rows of the previous report
+    therefore keep only the findings that have unknown fields.
+    """
+    cached = previous.stacks if (previous := reports.load(key, FleetReport)) else ()
+    results = StoredResults(reports)
+    current = results.select_current(cached)
+    for row in cached:
+        for findings in () if row.stack_id in current else (row.findings, row.suppressed):
+            findings[:] = [finding for finding in findings if finding.unknown_fields]
+    return results.collect_rows(stacks, current.values(), now, MAX_BYTES_PER_ACCOUNT), previous
+
+
 def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
     """Load the stored report of each fleet, by its key. Raises `PublishError` if S3 fails."""
     keys = (entry["Key"] for entry in reports.list_objects(FLEETS) if entry["Key"].endswith("/latest.json"))

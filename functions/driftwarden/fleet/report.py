@@ -5,20 +5,25 @@ It is built from stored scan results. Run this module to regenerate `fleet.schem
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import lru_cache
+from itertools import pairwise
 from pathlib import Path
-from typing import Any, Final, Literal
+from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import Field
+from pydantic_core import from_json
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.findings.alert_policy import ReminderPeriod, find_unsent_changes, iter_reminders
 from driftwarden.findings.model import (
     SCAN_FAILURE_ID,
@@ -29,11 +34,18 @@ from driftwarden.findings.model import (
 )
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo, ToolInfo
+from driftwarden.reports.records import Record
 from driftwarden.reports.storage.keys import build_html_key, build_report_key
 from driftwarden.version import __version__
 
+_STACK_LIST: Final = re.compile(rb'\n  "stacks": (\[\n.*?\n  \])', re.DOTALL)
+_ROW_SEPARATOR: Final = re.compile(rb",\n    \{")
+"""A JSON string has no line break, so the indentation shows where a row starts, also in 0.4.0's layout."""
+_create_shared_dict: Final = lru_cache(maxsize=1024)(dict[str, str])
 
-class FindingRow(ExtensibleModel):
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FindingRow:
     """An open or suppressed finding.
 
     Attributes:
@@ -49,8 +61,6 @@ class FindingRow(ExtensibleModel):
         suppression: Who accepted it or which rule ignores it, why, and until when.
     """
 
-    key_fields = ("id",)
-
     id: str
     severity: SeverityLevel
     state: FindingState
@@ -61,7 +71,7 @@ class FindingRow(ExtensibleModel):
     rule: str = ""
     summary: str = ""
     reason: str = ""
-    excerpts: dict[str, str] = Field(default={})
+    excerpts: dict[str, str] = field(default_factory=dict)
     variant: str = ""
     report_key: str = ""
     first_seen: str
@@ -69,6 +79,12 @@ class FindingRow(ExtensibleModel):
     revertible: bool = True
     request: str = ""
     suppression: str = ""
+    key_fields: ClassVar[tuple[str, ...]] = ("id",)
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+    def __post_init__(self) -> None:
+        # One cause, such as a tag, gives thousands of findings the same excerpts.
+        object.__setattr__(self, "excerpts", _create_shared_dict(tuple(self.excerpts.items())))
 
     @property
     def status(self) -> str:
@@ -125,8 +141,8 @@ class StackRow(ExtensibleModel):
     problem: str = ""
     report_key: str = ""
     destroyed_at: str = ""
-    findings: list[FindingRow] = Field(default=[])
-    suppressed: list[FindingRow] = Field(default=[])
+    findings: list[Annotated[FindingRow, Record()]] = Field(default=[])
+    suppressed: list[Annotated[FindingRow, Record()]] = Field(default=[])
     gaps: list[str] = Field(default=[])
     gap_count: int = 0
     deployment: str = DEFAULT_DEPLOYMENT
@@ -211,9 +227,24 @@ class FleetReport(VersionedModel):
         pairs = ((row, f) for row in self.stacks for f in (row.suppressed if suppressed else row.findings))
         return sorted(pairs, key=lambda pair: (pair[1].severity.rank, pair[1].first_seen))
 
-    def to_json_bytes(self) -> bytes:
-        """Serialize as indented JSON, omitting default values."""
-        return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json"), indent=True) + b"\n"
+    @classmethod
+    def parse(cls, body: bytes) -> Self:
+        """Parse one stack at a time. The JSON values of a whole report take several times its size."""
+        if not (match := _STACK_LIST.search(body)):
+            return super().parse(body)
+        start, end = match.start(1), match.end(1) - 1
+        report = super().parse(body[: start + 1] + body[end:])
+        commas = (separator.start() for separator in _ROW_SEPARATOR.finditer(body, start, end))
+        bounds = pairwise((start, *commas, end))
+        try:
+            # Unlike `model_validate_json`, `from_json` lets the findings share equal strings.
+            rows = [StackRow.model_validate(from_json(body[a + 1 : b])) for a, b in bounds]
+        except ValueError:
+            raise InvalidObjectError(body) from None
+        return report.model_copy(update={"stacks": rows})
+
+    def _dump(self, **selection: Any) -> dict[str, Any]:
+        return self.model_dump(by_alias=True, exclude_defaults=True, **selection)
 
 
 DESTROYED_RETENTION: Final = timedelta(days=30)

@@ -39,9 +39,8 @@ class Record:
     def __get_pydantic_core_schema__(self, cls: Any, handler: GetCoreSchemaHandler) -> core_schema.CoreSchema:
         types = get_type_hints(cls, include_extras=True) | self._stored_types
         definitions: dict[str, Any] = {
-            # The dataclass supplies the real default, which need not be JSON.
-            name: (types[name], Field(alias=key) if is_required else Field(alias=key, default_factory=object))
-            for name, key, _, is_required in _list_fields(cls)
+            name: (types[name], Field(alias=key) if is_required else _create_optional_field(key, default))
+            for name, key, default, is_required in _list_fields(cls)
         }
         model = create_model(cls.__name__, __base__=ExtensibleModel, __doc__=cls.__doc__, **definitions)
 
@@ -49,7 +48,8 @@ class Record:
             if isinstance(value, cls):
                 return value
             parsed = validate(value)
-            values = {name: getattr(parsed, name) for name in parsed.model_fields_set & definitions.keys()}
+            stored = vars(parsed)
+            values = {name: stored[name] for name in parsed.model_fields_set if name in stored}
             if parsed.model_extra and "unknown_fields" in types:
                 values["unknown_fields"] = parsed.model_extra
             return cls(**values)
@@ -58,6 +58,12 @@ class Record:
         return core_schema.no_info_wrap_validator_function(
             load, handler.generate_schema(model), serialization=serializer
         )
+
+
+def _create_optional_field(key: str, default: Any) -> Any:
+    # The dataclass supplies the real default, which need not be JSON. The schema shows only a scalar one.
+    is_scalar = type(default) in (str, int, bool)
+    return Field(default, alias=key) if is_scalar else Field(alias=key, default_factory=object)
 
 
 def dump_record(record: Any) -> dict[str, Any]:
@@ -77,7 +83,7 @@ def dump_record(record: Any) -> dict[str, Any]:
 def _dump_value(value: Any) -> Any:
     if isinstance(value, tuple):
         return list(map(_dump_value, value))
-    return dump_record(value) if is_dataclass(value) else to_json_value(value)
+    return to_json_value(value) if isinstance(value, str) or not is_dataclass(value) else dump_record(value)
 
 
 @cache

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from datetime import timedelta
 
 import jsonschema
@@ -11,6 +12,7 @@ import pytest
 
 from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.model import SeverityLevel, StackId, StackRef
+from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model import FindingHistory
@@ -116,6 +118,23 @@ def test_report_matches_schema(report: FleetReport) -> None:
     assert FleetReport.model_validate_json(report.to_json_bytes()) == report
 
 
+@pytest.mark.parametrize("indent", [None, 2, 4])
+def test_report_is_parsed_in_any_layout(report: FleetReport, indent: int | None) -> None:
+    """Release 0.4.0 indented by two spaces."""
+    body = report.to_json_bytes()
+    assert FleetReport.parse(body) == report
+    assert FleetReport.parse(json.dumps(json.loads(body), indent=indent).encode()) == report
+
+
+@pytest.mark.parametrize(
+    ("valid", "corrupt"),
+    [(b'"stack":"Lost"', b'"stack":1'), (b"},\n    {", b"}\n    {"), (b"},\n    {", b"},x,\n    {")],
+)
+def test_report_with_a_corrupt_row_is_rejected(report: FleetReport, valid: bytes, corrupt: bytes) -> None:
+    with pytest.raises(InvalidObjectError, match="corrupt"):
+        FleetReport.parse(report.to_json_bytes().replace(valid, corrupt, 1))
+
+
 class TestHtmlPage:
     def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
         page = ParsedPage(render_fleet_page(report, "#{}".format).decode())
@@ -151,9 +170,7 @@ class TestHtmlPage:
         for name, value in (("MAX_ROWS", 2), ("_MAX_FINDINGS", 5), ("_MAX_EXAMPLES", 3)):
             monkeypatch.setattr(fleet_pages, name, value)
         first = report.stacks[0].findings[0]
-        report.stacks[0].findings.extend(
-            9 * [first] + [first.model_copy(update={"variant": v}) for v in "abc"]
-        )
+        report.stacks[0].findings.extend(9 * [first] + [replace(first, variant=v) for v in "abc"])
         text = render_fleet_page(report, "#{}".format).decode()
         assert re.findall(r"(\d+) more are not shown", text) == ["7", "2"]
         assert "2 more stacks are in the JSON document, 1 of them with findings" in text

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -129,7 +130,7 @@ def _build_report(
 
     def select(row: StackRow, findings: list[FindingRow]) -> list[FindingRow]:
         return [
-            finding.model_copy(update={"request": f"revert requested, plan {request.plan_id[:12]}"})
+            replace(finding, request=f"revert requested, plan {request.plan_id[:12]}")
             # A request does not cover the same edit made again.
             if (request := requests.get(finding.id)) and finding.first_seen <= request.occurred_at
             else finding

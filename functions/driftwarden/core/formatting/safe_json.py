@@ -45,7 +45,7 @@ def stream_json_array(values: Iterable[Any]) -> Iterator[bytes]:
 def to_json_value(value: Any, depth: int = 0) -> Any:
     """Convert a value to JSON types. Secrets become `***` and unknown objects become `<TypeName>`."""
     if isinstance(value, str):
-        return _convert_string(value)
+        return value if type(value) is str and value.isascii() else _convert_string(value)
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, (Mapping, list, tuple, set, frozenset)):
@@ -85,5 +85,5 @@ def _convert_string(value: str) -> str:
 
 def _convert_key(key: Any) -> str:
     if isinstance(key, str):
-        return _convert_string(key)
+        return key if type(key) is str and key.isascii() else _convert_string(key)
     return str(key) if isinstance(key, int) else f"<{type(key).__name__}>"
