@@ -1,1 +1,1 @@
-"""Lambda function that discovers a fleet's stacks before a run and summarizes the scans after it."""
+"""Lambda function that discovers a fleet's stacks, summarizes their scans and sends their alerts."""

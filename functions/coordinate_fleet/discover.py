@@ -5,43 +5,50 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
 from itertools import count
 from typing import Any, Final
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import collect_listings, load_inventory, resolve_sources
-from coordinate_fleet.notification import build_inventory_notification
 from coordinate_fleet.precedence import Precedence
+from coordinate_fleet.problems import track_discovery
 from coordinate_fleet.rule_file import record_rule_file
 from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
-from driftwarden.aws.clients import get_default_clients
+from coordinate_fleet.sender import FleetSender
 from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
-from driftwarden.fleet.inventory import MemberAccounts, build_scan_request, refresh_inventory
+from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.fleet.inventory import (
+    InventoryChanges,
+    MemberAccounts,
+    build_scan_request,
+    refresh_inventory,
+)
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
-from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import logger, redactor, report_missing_subscriber
+from runtime.function import log_error, logger
 
 _MAX_WORKERS: Final = 16
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """Write a scan event for each stack that is due to S3, and report removed stacks and unreadable sources.
+    """Write a scan event for each stack that is due to S3, and store what cannot be watched.
 
     Returns:
         `found`, the number of scans, and the `bucket` and key (`regions`) of the list of their groups.
 
     Raises:
-        PublishError: An S3 or SNS call failed.
+        PublishError: An S3 request failed.
     """
-    clients, bucket, name = get_default_clients(), environment.open_bucket(), event.name
+    bucket, name = environment.open_bucket(), event.name
     previous, corruption = load_inventory(bucket, name)
     accounts, listings, marks = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, accounts)
@@ -53,34 +60,48 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
         (m for m in known if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)),
         lambda member: bool(find_exclusion(exclusions, member.stack_id)),
     )
+    selection = {key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet}
+    listed_at = format_timestamp(parse_timestamp(event.started))
     changes = refresh_inventory(
         {source: _omit_skipped(precedence, exclusions, source, found) for source, found in listings.items()},
         previous.model_copy(update={"members": is_excluded.get(False, [])}),
         accounts,
+        # A stack that only another selection adds is not new.
+        listed_at if selection == previous.selection else "",
     )
     update = {
         "marks": marks,
         "exclusions": exclusions,
         "reminder_seconds": (rules or previous).reminder_seconds,
         "excluded": is_excluded.get(True, []),
-        "listed_at": format_timestamp(parse_timestamp(event.started)),
-        "selection": {
-            key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet
-        },
+        "listed_at": listed_at,
+        "selection": selection,
     }
     changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
     due, inventory = plan_scans(event, bucket, changes, rules)
     groups = group_scans(event, due, len({member.account for member in changes.discovered}))
     regions_key = _write_scan_events(bucket, event, groups)
-    with report_missing_subscriber(environment.deployment):
-        if changes.needs_notification or corruption:
-            alert = build_inventory_notification(changes, event.run, redactor, corruption)
-            publish_alert(clients, environment.alerts_topic_arn, alert)
-        inventory = inventory.mark_alerted()
-    # Saved last, so that a failed notification is sent again by the next run.
+    _store_problems(event, environment, changes, corruption)
+    # Saved last, so that the next run finds the same removed stacks if their notices were lost.
     bucket.put(build_fleet_key(name, "inventory.json"), inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
     return {"found": sum(map(len, groups)), "bucket": bucket.name, "regions": regions_key}
+
+
+def _store_problems(
+    event: FleetEvent, environment: FleetEnvironment, changes: InventoryChanges, corruption: str
+) -> None:
+    """Store the problems for the run's summary. If that fails, send them now, and let the scans start."""
+    now = format_timestamp(datetime.now(UTC))
+    state, error = locate_alert_state(environment.open_bucket(), event.name).store_facts(
+        lambda old: track_discovery(old, changes, corruption, event.run, now)
+    )
+    if error:
+        log_error(error)
+        sender = FleetSender(environment, event.settings, changes.inventory, now)
+        sender.send(
+            state, [u for u in list_updates(state.record, now) if u.change != "open"], sender.situation
+        )
 
 
 def _build_precedence(

@@ -1,9 +1,10 @@
-"""Entry point of the function that a fleet's state machine calls before and after the scans."""
+"""Entry point of the function that a fleet's state machine calls, and that sends the fleet's alerts."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from coordinate_fleet.alerts import send_requested_alerts
 from coordinate_fleet.discover import discover
 from coordinate_fleet.event import FleetEnvironment, parse_event
 from coordinate_fleet.listings import store_accounts, store_listings
@@ -16,12 +17,14 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Run one step of a fleet's state machine, such as `discover` or `summarize`."""
+    """Run one step of a fleet's state machine, such as `discover`, or serve the alerts queue."""
     return run_with_redaction(lambda: _dispatch(event))
 
 
 def _dispatch(raw: object) -> dict[str, Any]:
     environment = FleetEnvironment.load()
+    if isinstance(raw, dict) and "Records" in raw:
+        return send_requested_alerts(raw, environment)
     event = parse_event(raw, environment)
     steps = {
         "accounts": store_accounts,

@@ -10,21 +10,17 @@ from aws_lambda_powertools.metrics import Metrics, MetricUnit
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
-from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import GOOD, FleetReport
 from runtime.function import NAMESPACE
 
 _SECONDS_PER_HOUR: Final = 3600
 
 
-def emit_fleet_metrics(
-    inventory: StackInventory, report: FleetReport, now: datetime, waiting: Collection[StackId]
-) -> None:
+def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime, excused: Collection[StackId]) -> None:
     """Write the fleet's totals as one embedded metric format record with a `fleet` dimension."""
     metrics = Metrics(namespace=NAMESPACE, service="")
-    metrics.add_dimension(name="fleet", value=inventory.fleet)
-    unlisted = {member.stack_id for member in inventory.members if member.is_unlisted}
-    for name, value in compute_metrics(report, now, unlisted.union(waiting)).items():
+    metrics.add_dimension(name="fleet", value=fleet)
+    for name, value in compute_metrics(report, now, excused).items():
         unit = MetricUnit.Percent if name.endswith("Percent") else MetricUnit.Count
         metrics.add_metric(name=name, unit=unit, value=round(value, 2))
     metrics.flush_metrics()
@@ -36,7 +32,7 @@ def compute_metrics(
     """Return metric values by name. `ComparedPercent` is omitted if there are no resources.
 
     `StacksNotScanned` omits the `excused` stacks. Either they wait for the next run, or their account or
-    region had its own alert. They would keep the alarm on, and so hide other stacks.
+    region is a problem with its own reminders. They would keep the alarm on, and so hide other stacks.
     """
     totals = report.totals
     return {

@@ -1,4 +1,4 @@
-"""Announces the exclusions and reminder intervals of the rule file, and returns those that a run applies.
+"""Records the exclusions and reminder intervals of the rule file, and returns those that a run applies.
 
 Only discovery applies an exclusion, and only once its announcement is queued. An exclusion that is added and
 removed between two runs therefore stops no scan.
@@ -17,38 +17,30 @@ from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
-from driftwarden.notifications.rule_changes import RuleChangeAnnouncer
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.scan.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import open_control_store
-from runtime.function import logger, redactor, report_missing_subscriber
+from runtime.function import logger, redactor
 
 
 def record_rule_file(event: FleetEvent, environment: FleetEnvironment) -> RuleRecord | None:
-    """Announce the file's changes and return its record, or None if it could not be read or recorded."""
+    """Record the file's changes and return its record, or None if it could not be read or recorded."""
     if not environment.control_bucket:
         return None
-    clients, bucket, record = get_default_clients(), environment.open_bucket(), None
-    announcer = RuleChangeAnnouncer(
-        clients=clients,
-        bucket=bucket,
-        control=open_control_store(clients, environment.control_bucket),
+    recorder = RuleChangeRecorder(
+        bucket=environment.open_bucket(),
+        control=open_control_store(get_default_clients(), environment.control_bucket),
         corrupt_prefix=build_fleet_key(event.name, "replaced/"),
         rate_exclusion=partial(_rate_exclusion, event, environment),
-        deployment=environment.deployment,
         redactor=redactor,
-        topic_arn=environment.alerts_topic_arn,
-        chat_topic_arn=event.settings.chat_topic_arn,
         now=datetime.now(UTC),
     )
     try:
-        record, notices = announcer.claim(announcer.control.load_rule_file())
-        if notices:
-            with report_missing_subscriber(environment.deployment):
-                announcer.send(notices)
+        return recorder.record(recorder.control.load_rule_file()).record
     except DriftwardenError as error:
         logger.error("The next run checks the exclusions again: %s", error)
-    return record
+        return None
 
 
 def _rate_exclusion(

@@ -16,7 +16,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.core.model import SourceKind, StackId
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.store import load_history
@@ -63,9 +63,9 @@ def plan_scans(
         is_destroyed, since, services = member.stack_id in destroyed, member.due_since, None
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
         if time.monotonic() < deadline:
-            history = load_history(bucket, member.stack_id).history
-            is_closed = history.destroyed_at or not history.updated_at or "" < since <= history.updated_at
-            if is_destroyed and is_closed:
+            history = load_history(bucket, member.stack_id).record
+            # The last scan announces the deletion, so it is repeated until it succeeds.
+            if is_destroyed and (history.destroyed_at or not history.updated_at):
                 return None
             for source in () if is_destroyed else filter(is_global_source, history.services or ()):
                 regions[member.account].add(get_source_region(source, member.region))

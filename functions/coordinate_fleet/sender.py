@@ -1,174 +1,165 @@
-"""Publishes the messages of a fleet's run, and records them in the stacks' finding histories."""
+"""Loads the facts of a fleet and its stacks for `deliver`. It needs no scan."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from concurrent.futures import Executor
-from contextlib import contextmanager, suppress
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import lru_cache
+from functools import cache, lru_cache, partial
+from itertools import chain
+from typing import Final, TypeVar
 
-from coordinate_fleet.event import FleetEnvironment, FleetEvent
-from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.errors import NoSubscriber, PublishError, summarize_error
-from driftwarden.core.grouping import group_by
+from coordinate_fleet.event import FleetEnvironment
+from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
-from driftwarden.findings.alert_policy import (
-    AlertableChanges,
-    find_unsent_changes,
-    mark_sending,
-    mark_sent,
-)
-from driftwarden.findings.model import FindingHistory
-from driftwarden.findings.store import VersionedHistory, load_history, update_history
-from driftwarden.notifications.alert.grouped import FleetContext, build_grouped_alert
-from driftwarden.notifications.alert.message import Alert, AlertContext, build_alert
-from driftwarden.notifications.causes import Update, list_updates, select_changes
-from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.sinks.chat import build_chat_message, build_fleet_message
-from driftwarden.notifications.sinks.sns import publish_to_chat, publish_to_owner
+from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.store import StoredRecord, load_history, locate_record
+from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.settings import ScannerSettings
+from driftwarden.notifications.causes import Hold, Update
+from driftwarden.notifications.delivery import DeliveryOutcome, deliver, deliver_shared
+from driftwarden.notifications.policy import Situation
+from driftwarden.notifications.sinks.sns import has_owner_topic
+from driftwarden.notifications.sources import StoredReport
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_fleet_key, build_report_key
-from runtime.function import logger, redactor, report_missing_subscriber
+from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
+from runtime.function import log_error, logger, report_missing_subscriber
+
+_MAX_WORKERS: Final = 16
+_CACHED_HISTORIES: Final = 128
+"""A larger delivery loads a history again to show or record it, instead of keeping them all in memory."""
+_OWNERS_PER_ACCOUNT: Final = 200
+"""An account could otherwise cause any number of requests by inventing owner tags."""
+
+R = TypeVar("R", bound=FactRecord)
 
 
-class MessageSender:
-    """Sends messages for one run. Methods collect errors instead of raising them.
+class FleetSender:
+    """One delivery of a fleet. Methods collect redacted errors in `errors` instead of raising them."""
 
-    Attributes:
-        problems: The redacted errors.
-        unsent: The stacks whose updates are still due.
-    """
-
-    def __init__(self, event: FleetEvent, environment: FleetEnvironment, pool: Executor) -> None:
-        self.problems: list[str] = []
-        self.unsent: set[StackId] = set()
-        self._event = event
-        self._environment = environment
-        self._pool = pool
-        self._bucket = environment.open_bucket()
-        self._stored: dict[StackId, VersionedHistory] = {}
-        self._changes: dict[StackId, AlertableChanges] = {}
-        self._load_report = lru_cache(maxsize=8)(self._fetch_report)
-        region, account = environment.alerts_topic_arn.split(":")[3:5]
-        self._context = FleetContext(
-            fleet=event.name,
-            deployment=environment.deployment,
-            location=(account, region),
-            page=self._bucket.get_location(build_fleet_key(event.name, "latest.html")),
-            load_report=lambda update: self._load_report(_get_report_key(update)),
+    def __init__(
+        self, environment: FleetEnvironment, settings: ScannerSettings, inventory: StackInventory, now: str
+    ) -> None:
+        self.errors: list[str] = []
+        self.situation = Situation(
+            now=now,
+            fleet=inventory.fleet,
+            reminders=inventory.reminders,
+            interval_minutes=settings.scan_interval_minutes or 60,
         )
-
-    def load_histories(self, stacks: Collection[StackId]) -> list[FindingHistory]:
-        """Return the finding histories that can be read."""
-
-        def load(stack: StackId) -> None:
-            with self._collect_errors([stack]):
-                self._stored[stack] = load_history(self._bucket, stack)
-
-        list(self._pool.map(load, set(stacks) - self._stored.keys()))
-        return [self._stored[stack].history for stack in stacks if stack in self._stored]
-
-    def load_updates(self, stacks: Collection[StackId]) -> list[Update]:
-        """Return the updates that are due as of each stack's last scan."""
-        histories = [history for history in self.load_histories(stacks) if history.updated_at]
-        self._changes = {history.stack_id: find_unsent_changes(history) for history in histories}
-        return [u for history in histories for u in list_updates(history, self._changes[history.stack_id])]
-
-    def send(self, message: Message) -> None:
-        """Publish a message of updates from `load_updates`, and record it."""
-        run = self._event.run
-        self._update_histories(message.updates, lambda history, changes: mark_sending(history, changes, run))
-        # The history of such a stack still has an ended finding as alerted, so a recurrence would not alert.
-        updates = [
-            u for u in message.updates if u.cause.kind != "ended" or u.history.stack_id not in self.unsent
-        ]
-        if updates and self.publish(replace(message, updates=updates)):
-            self.record_sent(updates, message.grouping)
-        else:
-            self.unsent.update(update.history.stack_id for update in updates)
-
-    def record_sent(self, updates: Sequence[Update], grouping: str) -> None:
-        """Record updates from `load_updates` as alerted."""
-        self._update_histories(
-            updates,
-            lambda history, changes: mark_sent(
-                history, changes, self._event.run, history.updated_at, grouping
-            ),
+        self._bucket = bucket = environment.open_bucket()
+        self._topics = topics = environment.get_topics(settings)
+        self._sources = environment.create_sources(
+            inventory.fleet,
+            bucket.get_location(build_fleet_key(inventory.fleet, "latest.html")),
+            lru_cache(_CACHED_HISTORIES)(partial(load_history, bucket)),
+            lru_cache(8)(self._load_report),
         )
-
-    def publish(self, message: Message) -> bool:
-        """Publish a message to its owner's topic and to chat, and return whether anyone received it."""
-        clients, environment = get_default_clients(), self._environment
-        is_sent = reached_chat = False
-        with self._collect_errors():
-            alert = self._build_stack_alert(message)
-            format_for_chat = build_chat_message if alert else build_fleet_message
-            alert = alert or build_grouped_alert(message, self._context)
-            if topic := self._event.settings.chat_topic_arn:
-                with self._collect_errors():
-                    reached_chat = publish_to_chat(clients, topic, format_for_chat(alert))
-            # Otherwise every run would repeat the alert in chat.
-            with suppress(*([NoSubscriber] if reached_chat else [])):
-                topics = environment.owner_topics if message.owner else ""
-                publish_to_owner(clients, environment.alerts_topic_arn, alert, owner_topic_prefix=topics)
-            is_sent = True
-        return is_sent
-
-    def _build_stack_alert(self, message: Message) -> Alert | None:
-        """Return the usual alert of one stack, if one stored report has all of the message's findings."""
-        first = message.updates[0]
-        if message.grouping or all(update.cause.kind == "undelivered" for update in message.updates):
-            return None
-        changes = select_changes(self._changes[first.history.stack_id], message.updates)
-        key, *others = {_get_report_key(u) for u in message.updates if u.item in changes.listed} or {
-            _get_report_key(first)
+        self._owners = {
+            member.stack_id: member.owner for member in (*inventory.members, *inventory.destroyed)
         }
-        if others or not (report := self._load_report(key)):
-            return None
-        # Otherwise the clean report of a partial scan would say that the stack has no open finding.
-        outside = tuple(f for f in changes.unchanged if not report.covers(f.logical_id))
-        inside = tuple(f for f in changes.unchanged if report.covers(f.logical_id))
-        changes = replace(changes, unchanged=inside, unscanned=(*changes.unscanned, *outside))
-        context = AlertContext(changes=changes, location=self._bucket.get_location(key), owner=message.owner)
-        return build_alert(report, context)
+        self._has_topic = cache(partial(has_owner_topic, topics.clients, topics.shared, topics.owner_prefix))
+        self._owners_by_account: dict[str, set[str]] = defaultdict(set)
+        self._considered: set[StackId] = set()
+        self._unreadable: set[StackId] = set()
 
-    def _fetch_report(self, key: str) -> ScanReport | None:
+    def find_owner(self, stack: StackId, owner: str) -> str:
+        """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
+        owner, known = owner or self._owners.get(stack, ""), self._owners_by_account[stack.account]
+        if len(known) < _OWNERS_PER_ACCOUNT:
+            known.add(owner)
+        return owner if owner in known and self._has_topic(owner) else ""
+
+    def load_updates(self, stacks: Iterable[StackId]) -> list[Update]:
+        """Return the updates of the stacks that no earlier call has loaded."""
+        new = [stack for stack in dict.fromkeys(stacks) if stack not in self._considered]
+        self._considered.update(new)
+        with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+            return list(chain.from_iterable(pool.map(self._load_stack, new)))
+
+    def send_rule_changes(self) -> None:
+        """Deliver the notices in the records of all rule files."""
+
+        def send(key: str) -> None:
+            # The scan that next reads the file replaces a corrupt record.
+            stored = locate_record(self._bucket, key, RuleRecord(uri="", changed_at="", rules={}), "").load()
+            self._report(
+                deliver_shared(stored, replace(self.situation, fleet=""), self._topics, self._sources)
+            )
+
+        try:
+            with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+                list(pool.map(send, [entry["Key"] for entry in self._bucket.list_objects(RULE_RECORDS)]))
+        except PublishError as error:
+            self.errors.append(log_error(error))
+
+    def send(
+        self,
+        scope: StoredRecord[AlertState],
+        updates: Iterable[Update],
+        situation: Situation,
+        finish: Callable[[AlertState, Collection[StackId]], AlertState] = lambda state, _: state,
+    ) -> DeliveryOutcome[AlertState]:
+        """Deliver updates, and note the stacks that the next delivery must consider again.
+
+        Args:
+            scope: The fleet's claimed state.
+            updates: The fleet's own, and those from `load_updates`.
+            situation: See `decide`.
+            finish: Changes the state further. It also gets the stacks whose alerts failed.
+        """
+        outcome = self._report(deliver(scope, updates, situation, self._topics, self._sources))
+        failed, done = outcome.unsent | self._unreadable, set(map(build_stack_path, self._considered))
+        waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
+
+        def update(state: AlertState) -> AlertState:
+            lists = {
+                "unsent_stacks": sorted(set(state.unsent_stacks) - done | set(map(build_stack_path, failed))),
+                "waiting_stacks": sorted(
+                    set(state.waiting_stacks) - done | set(map(build_stack_path, waiting))
+                ),
+            }
+            return finish(state.model_copy(update=lists), failed)
+
+        try:
+            if outcome.scope.is_saved:
+                outcome.scope.update(update)
+        except PublishError as error:
+            self.errors.append(log_error(error))
+        return outcome
+
+    def raise_errors(self) -> None:
+        """Raise `PublishError` if anything could not be loaded, sent or recorded. It stays due."""
+        if self.errors:
+            raise PublishError(
+                f"{len(self.errors):,} alerts were not sent or recorded. The first: {self.errors[0]}"
+            )
+
+    def _load_stack(self, stack: StackId) -> list[Update]:
+        try:
+            history = self._sources.load_history(stack).record
+            updates = list_updates(history, self.situation.now, self.find_owner(stack, history.owner))
+        except Exception as error:  # One stack's data must not stop the other stacks' alerts.
+            self.errors.append(log_error(error))
+            self._unreadable.add(stack)
+            return []
+        # A stack that has left the fleet is in no reminder.
+        return [update for update in updates if update.change != "open" or stack in self._owners]
+
+    def _load_report(self, key: str) -> StoredReport | None:
         """Return None if that fails. The alert is then sent without the values."""
         try:
-            return self._bucket.load(key, ScanReport)
+            document = self._bucket.load(key, ScanReport)
         except PublishError as error:
             logger.warning("%s", error)
             return None
+        return StoredReport(document, self._bucket.get_location(key)) if document else None
 
-    def _update_histories(
-        self, updates: Iterable[Update], mark: Callable[[FindingHistory, AlertableChanges], FindingHistory]
-    ) -> None:
-        def save(stack: StackId, own: list[Update]) -> None:
-            changes = select_changes(self._changes[stack], own)
-            with self._collect_errors([stack]):
-                self._stored[stack] = update_history(
-                    self._bucket, stack, self._stored[stack], lambda history: mark(history, changes)
-                )
-
-        by_stack = group_by(updates, lambda update: update.history.stack_id)
-        list(self._pool.map(save, by_stack, by_stack.values()))
-
-    @contextmanager
-    def _collect_errors(self, stacks: Iterable[StackId] = ()) -> Iterator[None]:
-        """Leave the block on any error, so that one stack's data cannot stop the other stacks' alerts."""
-        try:
-            with report_missing_subscriber(self._environment.deployment):
-                yield
-        except Exception as error:
-            logger.exception("Could not send or record an alert")
-            self.problems.append(redactor.sanitize_text(summarize_error(error)))
-            self.unsent.update(stacks)
-
-
-def _get_report_key(update: Update) -> str:
-    """Return the key of the last report that has an open finding, or else that of the stack's last scan."""
-    history, finding = update.history, update.finding
-    if finding and finding.is_open:
-        return build_report_key(history.stack_id, finding.last_seen, finding.scan_id or history.scan_id)
-    return build_report_key(history.stack_id, history.updated_at, history.scan_id)
+    def _report(self, outcome: DeliveryOutcome[R]) -> DeliveryOutcome[R]:
+        report_missing_subscriber([outcome], self._sources.deployment)
+        self.errors += outcome.failures
+        return outcome

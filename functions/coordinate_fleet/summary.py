@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from itertools import chain
 from typing import Any, Final
 
-from coordinate_fleet.alerts import send_alerts
+from coordinate_fleet.alerts import send_run_alerts
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.listings import (
     create_discovery_clients,
@@ -18,13 +18,18 @@ from coordinate_fleet.listings import (
     resolve_sources,
 )
 from coordinate_fleet.metrics import emit_fleet_metrics
+from coordinate_fleet.problems import track_unscanned
 from coordinate_fleet.schedule import flag_missed_scans
-from driftwarden.core.errors import ConfigurationError, PublishError
+from coordinate_fleet.sender import FleetSender
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_fleet_rows
 from driftwarden.fleet.inventory import MemberAccounts
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import UnreadableSource, UnwatchedItem, build_fleet_report
 from driftwarden.reports.storage.keys import build_fleet_key
+from runtime.function import log_error
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
 
@@ -53,7 +58,19 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     ]
     rows, waiting = flag_missed_scans(event, bucket, rows, members)
     # First, so that no other failure delays them.
-    problems = send_alerts(event, environment, inventory, rows, previous, now)
+    sender = FleetSender(environment, event.settings, inventory, format_timestamp(now))
+    excused = waiting.union(stack for stack, member in members.items() if member.is_unlisted)
+    state, error = locate_alert_state(bucket, name).store_facts(
+        lambda old: track_unscanned(
+            old.add_accounts(inventory, is_first_run=not previous),
+            rows,
+            excused,
+            event.run,
+            sender.situation.now,
+        )
+    )
+    sender.errors += [log_error(error)] if error else []
+    send_run_alerts(sender, state, inventory, rows, {row.stack_id for row in (previous.stacks if previous else ())})
     uncovered = list(_find_unwatched(event, environment, inventory.accounts))
     report = build_fleet_report(
         rows,
@@ -70,9 +87,8 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         render_fleet_page(report, bucket.get_url),
         "text/html; charset=utf-8",
     )
-    emit_fleet_metrics(inventory, report, now, waiting)
-    if problems:
-        raise PublishError(f"{len(problems):,} alerts were not sent or recorded. The first: {problems[0]}")
+    emit_fleet_metrics(inventory.fleet, report, now, excused)
+    sender.raise_errors()
     # One unreadable account has its own alert, and does not mean that scanning has stopped.
     has_scanned = any(not row.problem for row in rows)
     if environment.heartbeat_url and has_scanned and is_scheduled_request(event.execution_input):

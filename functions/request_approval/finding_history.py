@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnknownPlan
 from driftwarden.findings.lifecycle import mark_reverted
-from driftwarden.findings.store import load_history, update_history
+from driftwarden.findings.store import load_history
 from driftwarden.remediation.approval.documents import RunOutcome, RunStatus, VerificationStatus
 from driftwarden.remediation.approval.event_log import log_outcome
 from driftwarden.remediation.plan_models import RevertStatus
@@ -55,11 +55,8 @@ def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) 
     try:
         plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
         paths = {(name, item.path) for name, item in plan.list_items() if name in verified_ids}
-        bucket, stack = environment.bucket, plan.stack_id
-        stored = load_history(bucket, stack)
-        if stored.history.open_findings:
-            update_history(
-                bucket, stack, stored, lambda history: mark_reverted(history, paths, outcome.ended_at)
-            )
+        stored = load_history(environment.bucket, plan.stack_id)
+        if stored.record.open_findings:
+            stored.update(lambda history: mark_reverted(history, paths, outcome.ended_at))
     except DriftwardenError:
         logger.exception("Failed to mark findings as reverted")

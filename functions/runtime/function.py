@@ -4,8 +4,7 @@ import logging
 import os
 import sys
 import traceback
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Literal, Self, TypeAlias
 
 from aws_lambda_powertools.logging import Logger
@@ -15,10 +14,16 @@ from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError, field_
 
 from driftwarden.aws.clients import close_default_connections, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, NoSubscriber, summarize_error
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.model import StackId
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import StoredRecord
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
+from driftwarden.notifications.delivery import DeliveryOutcome, Topics
+from driftwarden.notifications.sources import AlertSources, StoredReport
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
 from runtime.settings_layer import read_settings_layer
@@ -119,6 +124,36 @@ class DeploymentEnvironment(FunctionEnvironment):
         """Return the reports bucket."""
         return ReportBucket(get_default_clients(), self.reports_bucket, owner=self.reports_bucket_owner)
 
+    def get_topics(self, settings: ScannerSettings) -> Topics:
+        """Return the topics of a listed stack or a fleet."""
+        return Topics(
+            clients=get_default_clients(),
+            shared=self.alerts_topic_arn,
+            owner_prefix=self.owner_topics,
+            chat=settings.chat_topic_arn,
+            urgent=settings.urgent_topic_arn,
+        )
+
+    def create_sources(
+        self,
+        name: str,
+        page: ReportLocation | None,
+        load_history: Callable[[StackId], StoredRecord[FindingHistory]],
+        load_report: Callable[[str], StoredReport | None],
+        stack: StackId | None = None,
+    ) -> AlertSources:
+        """Return the `AlertSources` with these fields, and with those of the deployment."""
+        return AlertSources(
+            name=name,
+            stack=stack,
+            deployment=self.deployment,
+            account=self.alerts_topic_arn.split(":")[4],
+            page=page,
+            redactor=redactor,
+            load_history=load_history,
+            load_report=load_report,
+        )
+
 
 class ScannerEnvironment(DeploymentEnvironment):
     """Environment variables of a scanner function."""
@@ -210,14 +245,17 @@ def emit_deployment_metric(
     metrics.flush_metrics()
 
 
-@contextmanager
-def report_missing_subscriber(deployment: str) -> Iterator[None]:
-    """Leave the block if an alert has no subscriber, and trigger the alarm instead of failing the run."""
-    try:
-        yield
-    except NoSubscriber as error:
-        logger.warning("%s", error)
+def report_missing_subscriber(outcomes: Iterable[DeliveryOutcome[Any]], deployment: str) -> None:
+    """Trigger the alarm if an alert had no subscriber. That does not fail a scan or a run."""
+    if any(outcome.lacks_subscriber for outcome in outcomes):
         emit_deployment_metric("AlertsWithoutSubscriber", deployment)
+
+
+def log_error(error: Exception | str) -> str:
+    """Log an error that does not stop the function, and return its redacted message."""
+    text = redactor.sanitize_text(error if isinstance(error, str) else summarize_error(error))
+    logger.error("%s", text)
+    return text
 
 
 def _sanitize_dimension(text: str) -> str:

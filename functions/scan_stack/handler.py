@@ -10,8 +10,9 @@ from driftwarden.core.errors import DriftwardenError, PublishError, StackNotWatc
 from runtime.function import ScannerEnvironment, logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request, parse_event
+from scan_stack.context import Invocation
 from scan_stack.partial import MAX_POSTPONEMENTS, postpone
-from scan_stack.run import Invocation, run
+from scan_stack.run import run
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext

@@ -24,8 +24,14 @@ from scan_stack.pipeline import CompletedScan
 from scan_stack.session import create_resource_clients, create_state_clients
 
 
-def build_inputs(event: ScanEvent, scanned: CompletedScan, started: datetime) -> ScanInputs | None:
-    """Return the inputs of a scan that began at `started`, or None if it loaded no state."""
+def build_inputs(
+    event: ScanEvent, scanned: CompletedScan, started: datetime, *, has_rules: bool
+) -> ScanInputs | None:
+    """Return the inputs of a scan that began at `started`, or None if it loaded no state.
+
+    Without `has_rules`, the rules could not be recorded. The history then keeps its earlier ones, so that it
+    still reveals the change, and a fleet's next run scans the stack.
+    """
     if scanned.attributor is None:
         return None
     state, minutes = scanned.attributor.state, event.scan_interval_minutes
@@ -34,11 +40,11 @@ def build_inputs(event: ScanEvent, scanned: CompletedScan, started: datetime) ->
     file = scanned.rule_file
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
-        revision="" if scanned.has_unsent_rules else state.origin.etag,
+        revision=state.origin.etag if has_rules else "",
         services=dict.fromkeys(sorted(list_read_services(event, state)), format_precise_timestamp(started)),
         records=state.records,
         other_stacks=state.other_stacks,
-        rules=file.rules if file and not file.is_lost else None,
+        rules=file.rules if file and has_rules and not file.is_lost else None,
         lacks_rules=bool(file and file.is_lost),
         used_rules=scanned.used_rules,
         unconfirmed_reverts=scanned.unconfirmed_reverts,

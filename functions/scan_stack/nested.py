@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from typing import Any, TypeAlias
 
 from driftwarden.core.errors import DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.exit_codes import combine_exit_codes
-from driftwarden.core.model import StackId, StackRef
-from driftwarden.findings.store import load_history, update_history
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.core.model import StackRef
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import load_history
+from driftwarden.reports.document import ScanReport
 from driftwarden.state.schema import RESOURCES_MAP
 from driftwarden.state.source import StackSource
 from runtime.function import logger
+from scan_stack.context import ScanContext
 
 StackScan: TypeAlias = Callable[[StackRef, list[StackRef]], dict[str, Any]]
 """Scans one stack and appends its nested stacks to the list, even if the scan then fails."""
@@ -33,17 +36,33 @@ def is_declared_by_parent(store: StackSource, ref: StackRef) -> bool:
     )
 
 
-def forget_nested_stack(bucket: ReportBucket, root: StackId, name: str) -> None:
-    """Stop scanning a destroyed nested stack. If the write fails, the next scan repeats it."""
-    try:
-        update_history(
-            bucket,
-            root,
-            load_history(bucket, root),
-            lambda history: history.model_copy(update={"nested": sorted(set(history.nested) - {name})}),
-        )
-    except PublishError as error:
-        logger.warning("%s", error)
+def track_nested_stacks(
+    context: ScanContext,
+    document: ScanReport,
+    history: FindingHistory,
+    nested: list[StackRef],
+    *,
+    is_recorded: bool,
+) -> None:
+    """Keep scanning a nested stack that has disappeared, until its end is recorded and sent.
+
+    Args:
+        context: The scan of a listed stack, or of a stack that is nested in one.
+        document: Its report.
+        history: Its history.
+        nested: The stacks to scan next. Those that earlier scans found are added.
+        is_recorded: Every step of the scan succeeded.
+    """
+    # A failure would affect the nested stacks too.
+    if context.tracks_nested and (history.destroyed_at or not document.error):
+        nested[:] = sorted({*nested, *(replace(context.stack.ref, name=name) for name in history.nested)})
+    elif document.destroyed and context.stack != context.root and is_recorded:
+        try:
+            load_history(context.bucket, context.root).update(
+                lambda root: root.model_copy(update={"nested": sorted(set(root.nested) - {document.stack})})
+            )
+        except PublishError as error:  # The next scan repeats the write.
+            logger.warning("%s", error)
 
 
 def scan_with_nested(root: StackRef, scan: StackScan, excluded: Collection[str]) -> dict[str, Any]:

@@ -5,22 +5,25 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId, StackState
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, postpone_scan
 from driftwarden.scan.event_sources import list_event_sources
-from runtime.function import logger
+from runtime.function import logger, redactor
 from runtime.scan_event import ResourceWriteEntry, ScanEvent
+from scan_stack.context import ScanContext
 
 MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
 """After this many postponements, the scan runs even during a deployment."""
@@ -31,10 +34,16 @@ _MAX_WAIT_MINUTES: Final = 120
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SkippedScan:
-    """A decision not to scan now. With `retry_later`, the request is queued again."""
+    """A decision not to scan now.
+
+    Attributes:
+        retry_later: The request is queued again.
+        waits_for_run: The next scheduled scan reads the changed resources instead.
+    """
 
     reason: str
     retry_later: bool = False
+    waits_for_run: bool = False
 
 
 def postpone(event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str) -> None:
@@ -45,8 +54,14 @@ def postpone(event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str)
     postpone_scan(get_default_clients(), queue, request, event.postponed)
 
 
-def schedule_rescan(event: ScanEvent, document: ScanReport, deferred_ids: Sequence[str]) -> None:
+def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHistory) -> None:
     """Queue a rescan of deferred findings and side effects. If that fails, a scheduled scan reads them."""
+    pending = (
+        f for f in history.findings if f.type and f.revisions.pending_since and document.covers(f.logical_id)
+    )
+    deferred_ids = sorted(
+        {f.logical_id for f in pending if document.during_deployment or f.state is not FindingState.UNKNOWN}
+    )
     writes = [
         ResourceWriteEntry.model_validate({"logicalId": name, "at": document.started_at})
         for name in (*deferred_ids, *document.side_effects)
@@ -62,17 +77,47 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, deferred_ids: Sequen
         logger.warning("%s", error)
 
 
-def leave_to_next_run(
-    event: ScanEvent, bucket: ReportBucket, stack: StackId, now: datetime
-) -> SkippedScan | None:
+def find_reason_to_skip(context: ScanContext) -> SkippedScan | None:
     """Return a `SkippedScan` if the run is out of time, or the stack's events keep showing nothing new."""
-    if event.deadline and now > event.deadline:
+    event, bucket, stack = context.event, context.bucket, context.stack
+    if event.touched and not event.changes_queue:
+        return SkippedScan(reason="change events are disabled for this stack")
+    if event.deadline and context.metadata.started > event.deadline:
         return SkippedScan(reason="the run is out of time, so the next run scans this stack first")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.touched and not event.postponed
-    if is_new_event and can_wait and load_history(bucket, stack).history.quiet_scans >= MAX_QUIET_SCANS:
-        return SkippedScan(reason="recent events changed nothing, so these wait for the next scheduled scan")
+    if is_new_event and can_wait and load_history(bucket, stack).record.quiet_scans >= MAX_QUIET_SCANS:
+        return SkippedScan(
+            reason="recent events changed nothing, so these wait for the next scheduled scan",
+            waits_for_run=True,
+        )
     return None
+
+
+def skip_scan(context: ScanContext, skipped: SkippedScan) -> dict[str, Any]:
+    """Return the response for a skipped scan. Raises `PublishError` if it cannot be queued again."""
+    logger.info("Scan skipped: %s", skipped.reason)
+    event, reason = context.event, redactor.sanitize_text(skipped.reason)
+    response = {"stack": context.stack.name, "region": context.stack.region, "skipped": reason}
+    if skipped.retry_later and event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
+        postpone(event, event.touched, event.changes_queue)
+        return response | {"postponed": event.postponed + 1}
+    if skipped.waits_for_run or skipped.retry_later:
+        _note_waiting_event(context, reason)
+    return response
+
+
+def _note_waiting_event(context: ScanContext, reason: str) -> None:
+    """Note the first event that waits for a scheduled scan, for `explain`."""
+    note = {
+        "waiting_event": f"A change event of {format_timestamp(context.metadata.started)} was not scanned: {reason}."
+    }
+    try:
+        stored = load_history(context.bucket, context.stack)
+        if stored.record.updated_at and not stored.record.waiting_event:
+            stored.update(lambda history: history.model_copy(update=note))
+    except PublishError as error:
+        logger.warning("%s", error)
 
 
 def postpone_if_deploying(event: ScanEvent, deploying: str) -> SkippedScan | None:

@@ -43,9 +43,8 @@ class CompletedScan:
     """The results of a scan, and an attributor that uses the same state and credentials.
 
     Attributes:
-        rule_file: The rule file in `control`; None if its rules could not be recorded.
+        rule_file: The rule file in `control`.
         used_rules: The rules that matched.
-        has_unsent_rules: A change of the file is not announced yet, so a fleet's next run scans the stack.
         ends: How findings of the history ended, by key.
     """
 
@@ -54,7 +53,6 @@ class CompletedScan:
     control: ControlStore | None = None
     rule_file: RuleFile | None = None
     used_rules: Sequence[FileRule] = ()
-    has_unsent_rules: bool = False
     is_destroyed: bool = False
     unconfirmed_reverts: tuple[UnconfirmedRevert, ...] = ()
     is_partial: bool = False

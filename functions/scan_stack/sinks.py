@@ -1,43 +1,96 @@
-"""Creates the sinks that are enabled for a stack."""
+"""The fourth step of a scan: sends its findings to the sinks and the event log, and records that."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from driftwarden.aws.clients import Clients
-from runtime.function import redactor
-from runtime.scan_event import ScanEvent
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import PublishError
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import close_if_destroyed
+from driftwarden.findings.log import write_events
+from driftwarden.findings.store import StoredRecord
+from driftwarden.notifications.delivery import CHAT, build_delivery_problem
+from driftwarden.notifications.sinks.updates import mark_delivered
+from driftwarden.notifications.sources import StoredReport
+from driftwarden.reports.storage.keys import SCAN_LOG
+from runtime.function import log_error
+from scan_stack.comparison import Comparison
+from scan_stack.context import ScanContext
+from scan_stack.session import create_security_hub_clients
 
 if TYPE_CHECKING:
-    from driftwarden.notifications.dispatcher import SinkDispatcher
-    from driftwarden.notifications.sinks.base import Sink
+    from driftwarden.notifications.sinks.base import DeliveryResult
 
 
-def build_dispatcher(
-    event: ScanEvent, topic_arn: str, clients: Clients, stack_clients: Clients | None
-) -> SinkDispatcher | None:
-    """Build the sink dispatcher, or return None if no sink is enabled.
+@dataclass(frozen=True, slots=True)
+class ExportedFindings:
+    """The history with what the sinks received, and the redacted errors."""
 
-    Security Hub accepts findings only from the stack's account and region, so it is skipped without
-    `stack_clients`.
-    """
-    if not (event.security_hub or event.event_bus or event.chat_topic_arn):
-        return None
+    history: StoredRecord[FindingHistory]
+    errors: tuple[str, ...]
+
+
+def export_findings(
+    context: ScanContext, comparison: Comparison, history: StoredRecord[FindingHistory], report: StoredReport
+) -> ExportedFindings:
+    """Update each sink and the event log. One that fails does not affect the others; the next scan retries."""
+    results, now = _send_to_sinks(context, comparison, history, report), report.document.finished_at
+    failures = {name: log_error(result.problem) for name, result in results.items() if result.problem}
+    errors = list(failures.values())
+    # The next scan derives the events of an unsaved history again.
+    logged = history.record.pending_events if history.is_saved else {}
+    try:
+        write_events(context.bucket, SCAN_LOG, context.stack, logged)
+    except PublishError as error:
+        errors, logged = [*errors, log_error(error)], {}
+
+    def update(record: FindingHistory) -> FindingHistory:
+        pending = {name: body for name, body in record.pending_events.items() if name not in logged}
+        record = mark_delivered(record, {name: result.fingerprints for name, result in results.items()})
+        found = (build_delivery_problem(name, text, now) for name, text in failures.items())
+        # A scan that failed may not have tried a sink.
+        record = record.track_problems(found, lambda p: p.key != CHAT and not report.document.error, now)
+        return record.model_copy(update={"pending_events": pending})
+
+    if not (results or logged or history.record.problems):
+        return ExportedFindings(history, tuple(errors))
+    try:
+        if history.is_saved:
+            return ExportedFindings(history.update(update), tuple(errors))
+    except PublishError as error:
+        errors.append(log_error(error))
+    return ExportedFindings(replace(history, record=update(history.record), is_saved=False), tuple(errors))
+
+
+def _send_to_sinks(
+    context: ScanContext, comparison: Comparison, stored: StoredRecord[FindingHistory], report: StoredReport
+) -> Mapping[str, DeliveryResult]:
+    event, document, clients = context.event, report.document, get_default_clients()
+    if not (event.security_hub or event.event_bus):
+        return {}
     # Imported lazily: most stacks have no sinks.
-    from driftwarden.notifications.dispatcher import SinkDispatcher
+    from driftwarden.notifications.sinks.base import Sink, send_updates
     from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
     from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 
     sinks: list[Sink] = []
-    if event.security_hub and stack_clients:
-        sinks.append(SecurityHubSink(stack_clients, event.region))
+    # Security Hub accepts findings only from the stack's account and region.
+    if event.security_hub and document.is_state_missing:
+        sinks.append(SecurityHubSink(create_security_hub_clients(event, clients), event.region))
+    elif event.security_hub and comparison.attributor:
+        sinks.append(SecurityHubSink(comparison.attributor.clients, event.region))
     if event.event_bus:
         sinks.append(EventBridgeSink(clients, event.event_bus))
-    return SinkDispatcher(
-        clients=clients,
-        topic_arn=topic_arn,
-        redactor=redactor,
-        sinks=sinks,
-        chat_topic=event.chat_topic_arn,
-        is_in_fleet=bool(event.fleet),
-    )
+    history = close_if_destroyed(stored.record)
+    # A sink that receives the end of an unsaved finding would not hear of its return.
+    withheld = {
+        f.key for f in history.findings if f.revisions.pending_since or not (f.is_open or stored.is_saved)
+    }
+    return {
+        sink.name: result
+        for sink in sinks
+        if (result := send_updates(sink, history, document, deferred_keys=withheld, report=report.location))
+    }

@@ -18,7 +18,7 @@ from tests.cloudformation.conftest import REGION, UNKNOWN_VALUE, Account
 def get_states(account: Account) -> list[str]:
     bucket = ReportBucket(Clients(), os.environ["REPORTS_BUCKET"])
     (stack,) = bucket.list_stacks(HISTORIES)
-    return [finding.state for finding in load_history(bucket, stack).history.findings]
+    return [finding.state for finding in load_history(bucket, stack).record.findings]
 
 
 def test_unknown_value_is_quiet_until_it_is_edited_and_then_resolves(

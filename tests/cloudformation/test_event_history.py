@@ -12,7 +12,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from tests.cloudformation.conftest import REGION, Account

@@ -15,7 +15,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.event import FindingEvent
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.scan_lease import _StoredLease
 from driftwarden.fleet.alert_state import AlertState

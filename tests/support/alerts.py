@@ -11,7 +11,8 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.alert_policy import find_alertable_changes
 from driftwarden.findings.evidence import ScanEvidence, ScanInputs
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model import FindingEnd, FindingHistory, FindingState
+from driftwarden.findings.model import FindingEnd, FindingState
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import load_history
 from driftwarden.notifications.alert.message import Alert, AlertContext, build_alert
 from driftwarden.notifications.publisher import PublishResult, ReportPublisher
@@ -46,5 +47,5 @@ def publish_report(
     """Publish a report with the inputs of `assume_ends`."""
     inputs = None
     with suppress(PublishError):
-        inputs = assume_ends(document, load_history(bucket, document.stack_id).history)
+        inputs = assume_ends(document, load_history(bucket, document.stack_id).record)
     return publisher.publish(document, *options, inputs=inputs, **more)

@@ -16,7 +16,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, StackRef
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket

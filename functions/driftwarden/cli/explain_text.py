@@ -16,7 +16,8 @@ from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, SourceKind
-from driftwarden.findings.model import FindingHistory, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.display import format_resource, sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.next_steps import NextStep, StackCommands
@@ -68,7 +69,9 @@ def format_explanation(
     yield from _format_drift(details)
     yield from _format_section("WHO", _format_authors(details))
     if details.history is not None:
-        lines = [f"{f.path or '(the resource)'}: {_format_status(f)}" for f in details.tracked]
+        lines = [
+            f"{f.path or '(the resource)'}: {_format_status(f, details.history)}" for f in details.tracked
+        ]
         yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
     if verbose:
         yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
@@ -181,10 +184,11 @@ def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
         yield f"# {len(omitted):,} more findings; use * in a path to match many."
 
 
-def _format_status(finding: TrackedFinding) -> str:
+def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
-    alerted = f"last alerted {finding.last_alerted}" if finding.last_alerted else "not alerted yet"
-    flapping = ", flapping" if finding.is_flapping else ""
+    sent = history.sent.alerts.get(finding.revisions.id)
+    alerted = f"last alerted {sent.at}" if sent else "not alerted yet"
+    flapping = ", flapping" if finding.flapping_since else ""
     text = (
         f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
         f"seen {format_count(finding.count, 'time')}, {alerted}{flapping}"

@@ -67,6 +67,15 @@ _Interval = Annotated[
 ]
 
 
+REMINDER_INTERVALS: Final[Mapping[SeverityLevel, timedelta]] = {
+    SeverityLevel.CRITICAL: timedelta(days=1),
+    SeverityLevel.HIGH: timedelta(days=1),
+    SeverityLevel.MEDIUM: timedelta(days=7),
+    SeverityLevel.LOW: timedelta(days=7),
+}
+"""The time between reminders of an unchanged finding, unless the file sets another."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleFile:
     """The content of a rule file or, if the stored file is invalid, of its last valid version.

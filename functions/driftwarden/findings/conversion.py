@@ -15,6 +15,7 @@ from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     SCAN_FAILURE_ID,
     FindingState,
+    Revisions,
     TrackedFinding,
 )
 from driftwarden.findings.variants import digest_variant, list_other_accounts
@@ -29,9 +30,8 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     if document.destroyed:
         return
     if document.error is not None:
-        yield _create_finding(
-            document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class, type=""
-        )
+        cause = document.error.error_class
+        yield _create_finding(document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, cause, type="", rule=cause)
         return
     if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
         yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared, type="")
@@ -88,9 +88,9 @@ def _create_finding(
     content: Any,
     **fields: Any,
 ) -> TrackedFinding:
-    now = document.finished_at
+    now, key = document.finished_at, compute_finding_key(document.stack_id, logical_id, path)
     return TrackedFinding(
-        key=compute_finding_key(document.stack_id, logical_id, path),
+        key=key,
         logical_id=logical_id,
         path=path,
         level=level,
@@ -101,5 +101,6 @@ def _create_finding(
         since=now,
         scan_id=document.scan_id,
         release=__version__,
+        revisions=Revisions(id=digest_live_value([key, document.scan_id])[:12]),
         **fields,
     )

@@ -17,7 +17,7 @@ from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.document import Notice
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.version import __version__

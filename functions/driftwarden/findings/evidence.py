@@ -129,21 +129,14 @@ class ScanEvidence:
             return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
         return resource.cause in (None, NotComparedCause.READ_FAILED)
 
-    def is_in_scope(self, finding: TrackedFinding) -> bool:
-        """Return whether this scan covered an open finding, or confirmed that a closed one is absent."""
-        if not finding.is_open:
-            # A closure is alerted late only if this scan confirms it.
-            lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
-            is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
-            if finding.state is FindingState.IGNORED:
-                return is_ignored
-            is_absent = finding.key in self.inputs.ends or self._is_absent(finding)
-            return is_absent and not lacks_snapshot and not is_ignored
-        return (
-            self.document.covers(finding.logical_id)
-            or (finding.logical_id == SCAN_FAILURE_ID and self.document.error is not None)
-            or (finding.logical_id == COVERAGE_GAP_ID and bool(self._causes))
-        )
+    def confirms_end(self, finding: TrackedFinding) -> bool:
+        """Return whether this scan confirms that a closed finding is absent, or is still ignored."""
+        lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
+        is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
+        if finding.state is FindingState.IGNORED:
+            return is_ignored
+        is_absent = finding.key in self.inputs.ends or self._is_absent(finding)
+        return is_absent and not lacks_snapshot and not is_ignored
 
     def get_suppression(self, finding: TrackedFinding, state: FindingState) -> Suppression | None:
         """Return the redacted rule or acceptance that closed a finding with this state, if any."""

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.findings.model import LastScan
+from driftwarden.findings.history import LastScan
 from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key

@@ -13,10 +13,10 @@ from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
-from driftwarden.findings.alert_policy import MAX_DEFERRAL
 from driftwarden.findings.conversion import convert_finding, extract_findings
 from driftwarden.findings.coverage import track_coverage
 from driftwarden.findings.evidence import ScanEvidence, digest_live_value
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.last_scan import summarize_scan
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
@@ -24,13 +24,21 @@ from driftwarden.findings.model import (
     EVENT_HISTORY_LAG,
     FLAPPING_THRESHOLD,
     FLAPPING_WINDOW,
-    FindingHistory,
     FindingState,
     TrackedFinding,
 )
 from driftwarden.findings.moves import move_findings
 from driftwarden.findings.notices import track_notices
 from driftwarden.findings.reverts import check_reverts
+from driftwarden.findings.revisions import (
+    MAX_DEFERRAL,
+    add_end,
+    add_value,
+    confirm_end,
+    confirm_value,
+    discard_values,
+    restate_value,
+)
 from driftwarden.findings.rules import track_rules
 from driftwarden.findings.schedule import track_schedule
 from driftwarden.reports.document import ScanReport
@@ -48,9 +56,6 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
     before = move_findings(before, document)
     now, max_hold = document.finished_at, MAX_DEFERRAL - evidence.inputs.next_scan_within
     previous = {finding.key: finding for finding in before.findings}
-    if before.destroyed_at and not document.destroyed:
-        # Subscribers last heard that the stack was destroyed, so a reminder is due now.
-        previous = {key: replace(finding, last_alerted=None) for key, finding in previous.items()}
     seen = {
         finding.key: _update_present(previous.get(finding.key), finding, now, before)
         for finding in extract_findings(document)
@@ -69,7 +74,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
                 new, was_suppressed=True, first_seen=first, since=first, who=old.who, is_author_final=True
             )
     for key, finding in seen.items():
-        # Only a scan sends alerts, so one is held only if the next scan is certain to be in time.
+        # Only a scan confirms a finding, so one waits only if the next scan is certain to be in time.
         if finding.awaits_deployment and has_elapsed(finding.first_seen, now, max_hold):
             seen[key] = replace(finding, awaits_deployment=False)
     absent = (
@@ -77,9 +82,15 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         for key, finding in previous.items()
         if key not in seen
     )
-    ranked = sorted((*seen.values(), *absent), key=lambda finding: finding.since, reverse=True)
+    confirmed = (
+        *(confirm_value(finding, document) for finding in seen.values()),
+        *(finding if finding.is_open else confirm_end(finding, evidence) for finding in absent),
+    )
+    ranked = sorted(confirmed, key=lambda finding: finding.since, reverse=True)
     ranked.sort(key=lambda finding: finding.level.rank if finding.is_open else len(SeverityLevel))
-    findings = [f for number, f in enumerate(ranked) if number < MAX_TRACKED_FINDINGS or _is_needed(f)]
+    findings = [
+        f for number, f in enumerate(ranked) if number < MAX_TRACKED_FINDINGS or before.is_open_or_unsent(f)
+    ]
     is_rechecked = _is_conclusive(document) and not document.is_partial
     after = before.model_copy(
         update={
@@ -99,7 +110,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
         }
     )
     after = track_coverage(check_reverts(after, evidence), evidence)
-    after = track_notices(track_rules(after, evidence), evidence, was_destroyed=bool(before.destroyed_at))
+    after = track_notices(before, track_rules(after, evidence), evidence)
     return track_schedule(before, after, evidence)
 
 
@@ -109,11 +120,8 @@ def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding])
     for finding in unsaved:
         stored = findings.get(finding.key)
         if stored and stored.is_open:
-            update: dict[str, Any] = {
-                "delivered": stored.delivered | finding.delivered,
-                "unconfirmed_by": stored.unconfirmed_by or finding.unconfirmed_by,
-            }
-            findings[finding.key] = replace(stored, **update)
+            is_news = finding.revisions.current and finding.revisions.number > stored.revisions.number
+            findings[finding.key] = add_value(stored, finding) if is_news else stored
         elif stored is None or stored.since <= finding.last_seen:
             findings[finding.key] = finding
     return history.model_copy(update={"findings": list(findings.values())})
@@ -202,12 +210,10 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
     """
     findings = [
         replace(
-            finding,
+            add_end(finding),
             state=FindingState.REVERTED,
             summary="",
             excerpts={},
-            # The gate reports the revert, so the same edit must alert again if it returns.
-            unconfirmed_by=f"revert at {now}",
             since=now,
             transitions=(*_filter_recent(finding.transitions, now), now),
         )
@@ -225,20 +231,14 @@ def _update_present(
     if previous is None:
         return finding
     finding = _keep_evidence(finding, previous if previous.is_open else None)
-    previous = _expire_flapping(previous, now)
+    previous = _track_flapping(previous, now)
     state, since, transitions = FindingState.PERSISTING, previous.since, previous.transitions
     if not previous.is_open:
         state, since, transitions = FindingState.NEW, now, (*transitions, now)
     elif previous.digest != finding.digest:
         state, since, transitions = FindingState.CHANGED, now, (*transitions, now)
     origin = previous if state is FindingState.PERSISTING else finding
-    alerted, last_alerted = previous.alerted, previous.last_alerted
-    is_rerated = previous.release != finding.release and previous.level is not finding.level
-    if is_rerated and alerted and (alerted.level, alerted.digest) == (previous.level, finding.digest):
-        # Nothing happened in AWS if only the rules of a new release rate the value differently. The
-        # reminder interval restarts, because the shorter one of a higher level may have passed already.
-        alerted, last_alerted = replace(alerted, level=finding.level), last_alerted and now
-    return replace(
+    finding = replace(
         finding,
         state=state,
         since=since,
@@ -246,10 +246,8 @@ def _update_present(
         first_seen=previous.first_seen if previous.is_open else now,
         ended_before=previous.last_ended_at,
         count=previous.count + 1,
-        last_alerted=last_alerted,
-        alerted=alerted,
-        unconfirmed_by=previous.unconfirmed_by,
-        delivered=previous.delivered,
+        flapping_since=previous.flapping_since,
+        revisions=previous.revisions if previous.revisions.id else finding.revisions,
         unknown_fields=previous.unknown_fields,
         is_initial=previous.is_initial and state is FindingState.PERSISTING,
         who=origin.who,
@@ -258,6 +256,13 @@ def _update_present(
         author_corrections=origin.author_corrections,
         was_suppressed=origin.was_suppressed,
     )
+    is_rerated = previous.release != finding.release and previous.level is not finding.level
+    current = previous.revisions.current
+    if is_rerated and current and (current.level, current.digest) == (previous.level, finding.digest):
+        # Nothing happened in AWS if only the rules of a new release rate the value differently. The
+        # reminder interval restarts, because the shorter one of a higher level may have passed already.
+        finding = restate_value(finding, seen_at=now)
+    return _track_flapping(finding, now)
 
 
 def _keep_evidence(finding: TrackedFinding, previous: TrackedFinding | None) -> TrackedFinding:
@@ -269,12 +274,12 @@ def _keep_evidence(finding: TrackedFinding, previous: TrackedFinding | None) -> 
 
 
 def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -> TrackedFinding:
-    previous = _expire_flapping(previous, now)
+    previous = _track_flapping(previous, now)
     update: dict[str, Any] = {}
     if previous.state in END_REASONS:
         # Its resource is back in the stack, and the scan has proof.
         end = evidence.inputs.ends.get(previous.key)
-        is_settled = end and end.state is not previous.state and not previous.alerted
+        is_settled = end and end.state is not previous.state
         return (
             replace(previous, remains_live=False) if is_settled and end and not end.remains_live else previous
         )
@@ -289,18 +294,18 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
         if state is FindingState.IGNORED and (not update["suppression"] or _is_low(previous)):
             # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
             # The finding is new again once that is undone.
-            update |= {"alerted": None, "unconfirmed_by": ""}
+            previous = discard_values(previous)
         if state is FindingState.RESOLVED and (routine := evidence.find_routine(previous)):
             update["suppression"] = routine.suppression
             if digest_live_value(routine.live) == previous.digest:
                 # Nothing happened in AWS. An earlier release did not know that the change is routine.
-                update |= {"alerted": None, "unconfirmed_by": ""}
-    return replace(previous, **update)
+                previous = discard_values(previous)
+    return _track_flapping(replace(previous, **update), now)
 
 
 def _is_low(finding: TrackedFinding) -> bool:
-    """Return whether subscribers know the finding only as low, so that nobody waits for its end."""
-    return finding.level is (finding.alerted or finding).level is SeverityLevel.LOW
+    """Return whether the finding was never above low, so that nobody waits for its end."""
+    return all(value.level is SeverityLevel.LOW for value in finding.revisions.values)
 
 
 def _stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvidence) -> bool:
@@ -333,19 +338,14 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
     return sorted(findings.values(), key=lambda finding: finding.level.rank)[:MAX_TRACKED_FINDINGS]
 
 
-def _expire_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:
-    """Drop old transitions. Once a finding is stable, its next suppression must be announced again."""
-    finding = replace(finding, transitions=_filter_recent(finding.transitions, now))
-    if finding.alerted and finding.alerted.flapping and not finding.is_flapping:
-        return replace(finding, alerted=replace(finding.alerted, flapping=False))
-    return finding
+def _track_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:
+    """Drop old transitions, and note since when the others have been frequent."""
+    transitions = _filter_recent(finding.transitions, now)
+    is_flapping = len(transitions) >= FLAPPING_THRESHOLD and finding.level is not SeverityLevel.CRITICAL
+    since = (finding.flapping_since or now) if is_flapping else ""
+    return replace(finding, transitions=transitions, flapping_since=since)
 
 
 def _filter_recent(timestamps: Iterable[str], now: str) -> tuple[str, ...]:
     start = format_timestamp(parse_timestamp(now) - FLAPPING_WINDOW)
     return tuple(timestamp for timestamp in timestamps if start < timestamp <= now)[-FLAPPING_THRESHOLD:]
-
-
-def _is_needed(finding: TrackedFinding) -> bool:
-    """Return whether a finding is open, or a subscriber or sink still believes that it is."""
-    return bool(finding.is_open or finding.alerted or set(finding.delivered.values()) - set(FindingState))

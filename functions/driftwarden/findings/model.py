@@ -1,6 +1,7 @@
-"""The stored finding history of a stack."""
+"""A finding as it is tracked across scans."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field, fields, replace
 from datetime import timedelta
 from enum import StrEnum
@@ -9,15 +10,13 @@ from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 from pydantic import AfterValidator, Field
 
 from driftwarden.core.evidence import Expectation, Observation
-from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
 from driftwarden.core.finding_status import FindingStatus
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.json_model import Timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
-from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.reports.display import format_suppression
-from driftwarden.reports.document import Notice, ScannerInfo
 from driftwarden.reports.records import Record, StoredActor, StoredSuppression
 from driftwarden.reports.sentence import summarize_path
 
@@ -62,7 +61,6 @@ END_REASONS: Final = {
     FindingState.REMOVED: "the resource left the stack",
 }
 
-_EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 _Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 
 
@@ -89,20 +87,43 @@ class FindingEnd(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class AlertedStatus:
-    """An open finding's status in its last alert.
+class ConfirmedValue:
+    """A value that a finding had, with its rating (see `TrackedFinding`) and when a scan confirmed it."""
 
-    Attributes:
-        flapping: Whether the alert announced suppression.
-        grouping: Why a fleet sent it together with other stacks, such as `cause` or `inventory`; or "".
-    """
-
+    revision: int
     level: SeverityLevel
     digest: _Digest
-    flapping: bool = False
-    grouping: str = ""
-    key_fields: ClassVar[tuple[str, ...]] = ()
+    rule: str = ""
+    reason: str = ""
+    seen_at: Timestamp
+    key_fields: ClassVar[tuple[str, ...]] = ("revision",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Revisions:
+    """The confirmed changes of a finding (see `revisions.py`).
+
+    Attributes:
+        id: Names the finding in `SentRecord`. It stays when the finding gets another key.
+        number: Increases when the finding opens, changes its value, becomes more severe or ends.
+        values: The last confirmed value, after the earlier ones that were more severe than all later ones.
+        pending_since: When a scan first saw a change that a running deployment may explain.
+        is_end_unchecked: The last scan could not confirm that the closed finding is still absent.
+    """
+
+    id: str = ""
+    number: Annotated[int, Field(ge=0, lt=2**53)] = 0
+    values: tuple[Annotated[ConfirmedValue, Record()], ...] = ()
+    pending_since: Timestamp | Literal[""] = ""
+    is_end_unchecked: bool = False
+    key_fields: ClassVar[tuple[str, ...]] = ("id",)
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+    @property
+    def current(self) -> ConfirmedValue | None:
+        """The last confirmed value, unless its end was confirmed too."""
+        return self.values[-1] if self.values and self.values[-1].revision == self.number else None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,7 +133,7 @@ class TrackedFinding:
     Attributes:
         masked_id: See `Finding.masked_id`.
         reason: Why it has its severity. The text contains no value.
-        summary: See `summarize_finding`. Empty once it closed, and if 0.3.0 stored it. Use `description`.
+        summary: See `summarize_finding`. Empty once it closed. Use `description`.
         excerpts: Likewise, the `path` of the part that differs, and its `expected` and `live` value as
             shortened, redacted JSON. An absent value is omitted.
         digest: Hash of the redacted live value.
@@ -125,8 +146,8 @@ class TrackedFinding:
         since: When the finding last opened, changed or closed.
         ended_before: When it last closed before it opened again, if it did.
         count: Number of scans that reported it.
-        last_alerted: Time of the last alert, or None if there was none.
         transitions: Times of its state transitions in the last day.
+        flapping_since: When those became frequent; "" while they are not, and for a critical finding.
         edited_after: Start of the last scan that did not show this value, if known.
         is_author_final: Event history had caught up when `who` was last looked up.
         author_corrections: Number of times that `who` was replaced.
@@ -136,9 +157,6 @@ class TrackedFinding:
         suppression: For an accepted or ignored finding: by whom, why and until when.
         was_suppressed: It opened because its acceptance or ignore rule ended, not because of an edit.
         release: The release that last rated it, if known.
-        alerted: The finding as of its last alert; None if it was never alerted, or its end was alerted.
-        unconfirmed_by: Id of a scan or revert whose notification may have made `alerted` outdated.
-        delivered: Fingerprint of the last delivered update, by sink name.
     """
 
     key: str
@@ -165,8 +183,8 @@ class TrackedFinding:
     since: Timestamp
     ended_before: Timestamp | Literal[""] = ""
     count: Annotated[int, Field(ge=0, lt=2**53)] = 1
-    last_alerted: Timestamp | None = None
     transitions: tuple[Timestamp, ...] = ()
+    flapping_since: Timestamp | Literal[""] = ""
     who: StoredActor | None = None
     edited_after: Timestamp | Literal[""] = ""
     is_author_final: bool = False
@@ -182,9 +200,7 @@ class TrackedFinding:
     suppression: StoredSuppression | None = None
     was_suppressed: bool = False
     release: str = ""
-    alerted: Annotated[AlertedStatus, Record()] | None = None
-    unconfirmed_by: str = ""
-    delivered: dict[str, str] = field(default_factory=dict)
+    revisions: Annotated[Revisions, Record()] = Revisions()
     key_fields: ClassVar[tuple[str, ...]] = ("key",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
@@ -212,22 +228,12 @@ class TrackedFinding:
     def is_confirmed(self) -> bool:
         """Whether it needs proof to end. One that only a running deployment showed can be a step of that."""
         is_provisional = self.observation is not None and self.observation.is_provisional
-        return not is_provisional or self.alerted is not None or self.level is SeverityLevel.CRITICAL
+        return not is_provisional or bool(self.revisions.current) or self.level is SeverityLevel.CRITICAL
 
     @property
     def fingerprint(self) -> str:
         """Identifies the finding with its live value, as in `Notice.fingerprint`."""
         return f"{self.key} {self.digest}"
-
-    @property
-    def is_in_inventory(self) -> bool:
-        """Whether its only alert was a fleet's inventory."""
-        return self.alerted is not None and self.alerted.grouping == "inventory"
-
-    @property
-    def is_flapping(self) -> bool:
-        """Whether it changes often enough for suppression, which never applies to critical findings."""
-        return len(self.transitions) >= FLAPPING_THRESHOLD and self.level is not SeverityLevel.CRITICAL
 
     @property
     def end_reason(self) -> str:
@@ -250,136 +256,6 @@ class TrackedFinding:
         )
 
 
-class UnsavedUpdates(ExtensibleModel):
-    """What a scan could not save in the history. The scan lease passes it to the next scan.
-
-    Attributes:
-        notices: Notices that have not been alerted yet.
-        findings: Open findings that subscribers or sinks may have received.
-    """
-
-    notices: tuple[Notice, ...] = ()
-    findings: tuple[Annotated[TrackedFinding, Record()], ...] = ()
-
-
-NOTHING_UNSAVED: Final = UnsavedUpdates()
-
-
-class LastScan(ExtensibleModel):
-    """What `status` shows of the last full or failed scan, so that it need not read the report.
-
-    Attributes:
-        resources: Number of resources; None if the scan failed.
-        checked: Number of those that were fully compared.
-        problem: Why the scan failed.
-        gaps: The first resources and values that were not compared, of `gap_count`.
-        report_key: Key of the report: its HTML page if it has findings, otherwise the JSON.
-    """
-
-    exit_status: Literal[0, 1, 2] | None = None
-    resources: int | None = None
-    checked: int | None = None
-    problem: str = ""
-    gaps: list[str] = Field(default=[])
-    gap_count: int = 0
-    report_key: str = ""
-    scanner: ScannerInfo | None = None
-
-
-class FindingHistory(VersionedModel):
-    """The open and recently closed findings of a stack.
-
-    Attributes:
-        owner: Owner of the stack as of the last full scan.
-        suppressed: The findings that an acceptance or ignore rule covers now, most severe first, including
-            those that were never open. Each has its `suppression`.
-        updated_at: End of the last scan, full or partial.
-        scanned_at: End of the last full scan.
-        read_at: Start of the last scan that compared a resource, by logical id. The key "" is the default.
-        recheck_at: When the listed side effects of a deployment must be checked again, or "".
-        deferred_since: When alerts were first deferred for the running deployment.
-        rules: Descriptions of the rule file's rules for this stack, by digest; None until first read.
-        used_rules: Ids of the rules that matched in the stack (see `rules.py`).
-        pending_notices: Notices that have not been alerted yet.
-        active_notices: Notices that the last scan reported. They are not alerted again while they last.
-        state_uri: Where the stack's state was last read.
-        destroyed_at: When a scan first found that state deleted; empty while it exists.
-        nested: Names of the nested stacks, each kept until a scan has reported it as destroyed.
-        failing_sinks: Time of the last delivery failure alert, by sink name.
-        coverage: The declared paths that were and were not compared, by logical id (see `coverage.py`).
-        coverage_release: The release that recorded `coverage`.
-        settled_reverts: Ids of the unconfirmed reverts that a scan confirmed or reported as ineffective.
-        revision: The stack's revision in the last full scan; empty if another one is needed.
-        expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
-        services: When a scheduled scan last started to read each `eventSource` of the stack's resources
-            (see `format_precise_timestamp`); None until a full scan has recorded them.
-        quiet_scans: Number of event scans without news since the last scheduled scan.
-        logged: What the event log says about each finding, by key (see `outbox.py`).
-        pending_events: JSON Lines that the event log may still lack, by `{day}/{name}`.
-        event_batches: Number of updates that produced events.
-    """
-
-    schema_version: Literal[3] = 3
-    stack: str
-    region: str
-    source: SourceKind = SourceKind.CDKD
-    account: str = ""
-    owner: str = ""
-    updated_at: Timestamp | Literal[""] = ""
-    scan_id: str = ""
-    scanned_at: Timestamp | Literal[""] = ""
-    read_at: dict[str, Timestamp | Literal[""]] = Field(default={})
-    recheck_at: Timestamp | Literal[""] = ""
-    deferred_since: Timestamp | None = None
-    findings: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
-    suppressed: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
-    state_uri: str = ""
-    destroyed_at: Timestamp | Literal[""] = ""
-    nested: list[str] = Field(default=[])
-    rules: dict[str, str] | None = None
-    used_rules: list[str] = Field(default=[])
-    pending_notices: list[Notice] = Field(default=[])
-    active_notices: list[Notice] = Field(default=[])
-    failing_sinks: dict[str, Timestamp] = Field(default={})
-    settled_reverts: list[str] = Field(default=[])
-    coverage: dict[str, str] = Field(default={})
-    coverage_release: str = ""
-    revision: str = ""
-    expires_on: str = ""
-    services: dict[str, str] | None = None
-    quiet_scans: Annotated[int, Field(ge=0, lt=2**53)] = 0
-    last_scan: LastScan | None = None
-    logged: dict[str, str] = Field(default={})
-    pending_events: dict[_EventsName, str] = Field(default={})
-    event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
-
-    @property
-    def stack_id(self) -> StackId:
-        return StackId(self.account, self.region, self.stack, self.source)
-
-    def get_read_time(self, logical_id: str) -> str:
-        """Return the start of the last scan that compared a resource, or "" if that is unknown."""
-        return self.read_at.get(logical_id, self.read_at.get("", ""))
-
-    def get_id(self, finding: TrackedFinding) -> str:
-        """Return the id that names one of the findings in commands."""
-        return finding.get_id(self.stack_id)
-
-    def list_live_findings(self) -> list[TrackedFinding]:
-        """List the findings on resources that are open or ignored, or whose resource may return."""
-        departed = (FindingState.REMOVED, FindingState.REPLACED)
-        findings = {
-            finding.key: finding
-            for finding in (*self.findings, *self.suppressed, *self.open_findings)
-            if finding.is_open
-            or finding.state is FindingState.IGNORED
-            or (finding.remains_live and finding.state in departed)
-        }
-        return [finding for finding in findings.values() if finding.type]
-
-    @property
-    def open_findings(self) -> list[TrackedFinding]:
-        """The open findings, most severe first."""
-        return sorted(
-            (finding for finding in self.findings if finding.is_open), key=lambda finding: finding.level.rank
-        )
+def has_valid_keys(stack: StackId, findings: Iterable[TrackedFinding]) -> bool:
+    """Check stored findings. One with a corrupt id would never be reported again, and would look resolved."""
+    return all(f.key == compute_finding_key(stack, f.logical_id, f.path) for f in findings)

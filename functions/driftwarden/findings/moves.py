@@ -7,7 +7,9 @@ from dataclasses import replace
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.evidence import digest_live_value
-from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, Revisions, TrackedFinding
+from driftwarden.findings.revisions import restate_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK
 
@@ -36,13 +38,11 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
 def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> TrackedFinding:
     if (key := document.get_key(reported)) != finding.key:
         path = format_path(reported.path)
-        finding = replace(finding, key=key, logical_id=reported.logical_id, path=path, delivered={})
+        finding = replace(finding, key=key, logical_id=reported.logical_id, path=path)
     if not (reported.evidence and reported.evidence.is_unchanged):
         return finding
-    digest, alerted = digest_live_value(reported.live), finding.alerted
-    if alerted and alerted.digest == finding.digest:
-        alerted = replace(alerted, digest=digest)
-    return replace(finding, digest=digest, alerted=alerted)
+    current, moved = finding.revisions.current, replace(finding, digest=digest_live_value(reported.live))
+    return restate_value(moved) if current and current.digest == finding.digest else moved
 
 
 def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:
@@ -53,6 +53,5 @@ def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport)
         end_note=f"it continues on {moved.logical_id} under another id",
         remains_live=False,
         suppression=None,
-        alerted=None,
-        unconfirmed_by="",
+        revisions=Revisions(),
     )

@@ -9,7 +9,8 @@ from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.evidence import ScanEvidence, digest_live_value
-from driftwarden.findings.model import FindingHistory, FindingState
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState
 from driftwarden.reports.display import format_difference, format_location, format_suppression
 from driftwarden.reports.document import Notice, ScanReport
 
@@ -20,20 +21,19 @@ _DESTROYED: Final = Notice(
 )
 
 
-def track_notices(history: FindingHistory, evidence: ScanEvidence, *, was_destroyed: bool) -> FindingHistory:
-    """Return the history with the scan's new notices queued for an alert."""
+def track_notices(before: FindingHistory, history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+    """Return the `history` after a scan with the scan's new notices queued for an alert."""
     reported = [*evidence.document.notices, *_iter_suppression_notices(evidence.document)]
     announced = {notice.fingerprint or notice.message for notice in history.active_notices}
     # The alert that closes a known finding announces that value.
     closing = (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED)
-    announced.update(
-        f"{f.key} {f.alerted.digest}" for f in history.findings if f.alerted and f.state in closing
-    )
+    known = {f.key: value.digest for f in before.findings if (value := f.revisions.current)}
+    announced.update(f"{f.key} {known.get(f.key)}" for f in history.findings if f.state in closing)
     pending = [
         *(n for n in history.pending_notices if history.destroyed_at or n.kind != _DESTROYED.kind),
         *(n for n in reported if (n.fingerprint or n.message) not in announced),
     ]
-    if evidence.document.error and history.destroyed_at and not was_destroyed:
+    if history.destroyed_at and before.updated_at and not before.destroyed_at:
         pending.append(_DESTROYED)
     lasting = [notice for notice in reported if notice.kind in _LASTING_KINDS]
     unchecked = {resource.logical_id for resource in evidence.document.uncompared}

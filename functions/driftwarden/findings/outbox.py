@@ -12,8 +12,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from driftwarden.findings.event import EventType, format_event
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import close_if_destroyed
-from driftwarden.findings.model import SUPPRESSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
 
 
 def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFinding] = ()) -> FindingHistory:

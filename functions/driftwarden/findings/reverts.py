@@ -9,7 +9,8 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import Final, Literal
 
-from pydantic import Field
+from pydantic import AliasChoices, Field
 
 from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.exit_codes import is_incomplete
@@ -14,9 +14,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.document import Notice
 from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
@@ -25,34 +25,33 @@ IGNORE_EFFECT: Final = "ignore changes"
 _DIGEST_LENGTH: Final = 32
 
 
-class RuleRecord(VersionedModel):
+class RuleRecord(FactRecord):
     """The last known rules of one rule file, and the changes that subscribers have not received.
 
     Attributes:
         uri: The file's S3 URI.
-        changed_at: When a scan first read these rules.
+        changed_at: When a scan first read these rules; "" until one has.
         rules: Redacted descriptions by rule id (see `identify_rule`).
         inherited: Ids of the rules that the file had when the record was created, and that no scan announced.
         seen: The `digest_rule` of each rule that the record has had.
         exclusions: The exclusions that a fleet has announced, with redacted reasons.
         reminder_seconds: The reminder intervals that the file sets.
         invalid_etag: The ETag of the file while it is invalid.
-        sending_since: When a scan began to send `pending`. Other scans then leave it to that scan.
-        sent_at: When the messages of the last hour were claimed.
     """
 
     schema_version: Literal[1] = 1
     uri: str
-    changed_at: Timestamp
+    changed_at: Timestamp | Literal[""]
     rules: dict[str, str]
     inherited: list[str] = Field(default=[])
     seen: list[str] = Field(default=[])
     exclusions: list[Exclusion] = Field(default=[])
     reminder_seconds: dict[SeverityLevel, int] = Field(default={})
     invalid_etag: str = ""
-    pending: list[Notice] = Field(default=[])
-    sending_since: Timestamp | None = None
-    sent_at: list[Timestamp] = Field(default=[])
+    pending_notices: list[Notice] = Field(
+        default=[], validation_alias=AliasChoices("pendingNotices", "pending")
+    )
+    """Release 0.4.0 stored them as `pending`."""
 
     def find_changes(
         self, rules: Mapping[str, FileRule], history: FindingHistory | None

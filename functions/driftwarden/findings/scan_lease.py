@@ -2,15 +2,20 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
+
+from pydantic import model_validator
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import StackId
-from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.findings.model import NOTHING_UNSAVED, UnsavedUpdates
-from driftwarden.findings.store import has_valid_keys
+from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.findings.model import TrackedFinding, has_valid_keys
+from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.upgrade import convert_findings
+from driftwarden.reports.document import Notice
+from driftwarden.reports.records import Record
 from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
@@ -20,6 +25,25 @@ _MAX_ATTEMPTS: Final = 3
 _MAX_DURATION: Final = timedelta(hours=1)
 """A Lambda function runs for at most 15 minutes, so a longer lease was not written by a scan."""
 _EXPIRED: Final = "1970-01-01T00:00:00Z"
+
+
+class UnsavedUpdates(ExtensibleModel):
+    """What a scan could not save in the history. The scan lease passes it to the next scan.
+
+    Attributes:
+        notices: Notices that have not been alerted yet.
+        findings: Open findings that subscribers or sinks may have received.
+        sent: What the sinks have received.
+    """
+
+    notices: tuple[Notice, ...] = ()
+    findings: tuple[Annotated[TrackedFinding, Record()], ...] = ()
+    sent: SentRecord = SentRecord()
+
+    _convert = model_validator(mode="before")(convert_findings)
+
+
+NOTHING_UNSAVED: Final = UnsavedUpdates()
 
 
 class _StoredLease(VersionedModel):

@@ -10,9 +10,9 @@ from typing import Final
 from driftwarden.aws.error_codes import THROTTLING_CODES
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.findings.alert_policy import find_alertable_changes
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingHistory
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
 SLOTS_PER_REGION: Final = 4
@@ -36,7 +36,8 @@ def is_scan_due(history: FindingHistory, revision: str, now: str) -> bool:
         return True
     return (
         _get_day_number(history, history.scanned_at) != _get_day_number(history, now)
-        or bool(find_alertable_changes(history, now).deferred or history.failing_sinks)
+        or any(_needs_confirmation(history, finding) for finding in history.findings)
+        or any(not problem.ended_at for problem in history.problems)
         or _has_expired_entry(history, now)
         or "" < history.recheck_at <= now
         # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
@@ -66,6 +67,8 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
         update = {"services": {**(before.services or {}), **inputs.services}, "quiet_scans": 0}
     else:
         update = {"quiet_scans": before.quiet_scans + (not _has_news(before, after))}
+    if not document.error and (inputs.services or not document.is_partial):
+        update["waiting_event"] = ""
     # An edit that could not be read must not wait for the daily scan.
     reasons = [resource.reason for resource in document.resources if is_incomplete(resource)]
     is_retry = before.scanned_at and not before.revision
@@ -75,11 +78,19 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
     return after.model_copy(update=update)
 
 
+def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> bool:
+    """Return whether an alert waits for a scan: another stack may explain it, or a partial scan missed it."""
+    if finding.is_open:
+        return bool(finding.revisions.pending_since) and finding.state is not FindingState.UNKNOWN
+    was_partial = history.updated_at > history.scanned_at
+    return was_partial and finding.revisions.is_end_unchecked and history.is_open_or_unsent(finding)
+
+
 def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
     """Return whether a finding opened, changed or closed. One that keeps doing so is no news."""
     known = {(f.key, f.digest, f.is_open) for f in before.findings}
     return any(
-        f.type and not f.is_flapping and (f.key, f.digest, f.is_open) not in known for f in after.findings
+        f.type and not f.flapping_since and (f.key, f.digest, f.is_open) not in known for f in after.findings
     )
 
 

@@ -1,103 +1,114 @@
-"""Stores finding histories in the reports bucket. If one is lost, all findings count as new."""
+"""Stores finding histories and other fact records in the reports bucket, with conditional writes."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
-from typing import Final
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Final, Generic, TypeVar
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.model import FindingHistory, TrackedFinding
+from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 
-_MAX_ATTEMPTS: Final = 3
+_MAX_ATTEMPTS: Final = 5
+
+R = TypeVar("R", bound=FactRecord)
 
 
 @dataclass(frozen=True, slots=True)
-class VersionedHistory:
-    """A finding history and the ETag of its S3 object, which is None if no object exists yet."""
+class StoredRecord(Generic[R]):
+    """A fact record and its S3 object.
 
-    history: FindingHistory
+    Attributes:
+        empty: Stands in for a missing or invalid object.
+        corrupt_prefix: Where an invalid object is copied before it is replaced.
+        etag: None if no object exists yet.
+        error: Why the stored object cannot be used.
+        is_saved: False if S3 failed, so that `record` exists only in memory.
+    """
+
+    bucket: ReportBucket
+    key: str
+    empty: R
+    corrupt_prefix: str
+    record: R
     etag: str | None = None
     error: InvalidObjectError | None = None
-    """Why the stored object cannot be used. `history` is then empty."""
+    is_saved: bool = True
+
+    def load(self) -> StoredRecord[R]:
+        """Read the object. Raises `PublishError` if s3:GetObject fails."""
+        stored = get_versioned(self.bucket, self.key)
+        loaded = replace(self, record=self.empty, etag=stored.etag, error=None, is_saved=True)
+        if stored.body is None:
+            return loaded
+        try:
+            record = self.empty.parse(stored.body)
+        except InvalidObjectError as error:
+            return replace(loaded, error=error)
+        if not record.is_valid_for(self.empty):
+            return replace(loaded, error=InvalidObjectError(stored.body))
+        return replace(loaded, record=record)
+
+    def update(self, change: Callable[[R], R]) -> StoredRecord[R]:
+        """Save a changed record. A corrupt or outdated object is copied first, and becomes a notice.
+
+        Args:
+            change: Returns the new record. After a write conflict, it is called again on the reloaded one.
+
+        Raises:
+            PublishError: An S3 request failed, every attempt conflicted, or the object has a newer version.
+        """
+        stored = self
+        for _ in range(_MAX_ATTEMPTS):
+            record = stored.record
+            if stored.error:
+                notice = preserve_invalid(self.bucket, self.key, stored.error, self.corrupt_prefix)
+                record = record.add_notices([notice.append("What is still open is alerted again as new.")])
+            record = change(record).keep_unknown_fields(stored.record)
+            if record == stored.record and not stored.error:
+                return stored
+            if etag := put_if_unchanged(self.bucket, self.key, record.to_json_bytes(), stored.etag):
+                return replace(stored, record=record, etag=etag, error=None)
+            stored = self.load()
+        raise PublishError(
+            f"s3://{self.bucket.name}/{self.key} was not saved because every write conflicted. "
+            "Check that the role has s3:GetObject on it."
+        )
+
+    def store_facts(self, change: Callable[[R], R]) -> tuple[StoredRecord[R], PublishError | None]:
+        """Load and update the record. If S3 fails, return it unsaved with the error, to be sent directly."""
+        stored = self
+        try:
+            stored = self.load()
+            return stored.update(change), None
+        except PublishError as error:
+            return replace(stored, record=change(stored.record), is_saved=False), error
 
 
-def load_history(bucket: ReportBucket, stack: StackId) -> VersionedHistory:
-    """Load a stack's finding history, or an empty one if it is missing or invalid.
+def locate_record(bucket: ReportBucket, key: str, empty: R, corrupt_prefix: str) -> StoredRecord[R]:
+    """Return an empty record at a key, without a request."""
+    return StoredRecord(bucket, key, empty, corrupt_prefix, empty)
+
+
+def locate_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Return a stack's empty finding history, without a request."""
+    empty = FindingHistory(
+        stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
+    )
+    return locate_record(bucket, build_history_key(stack), empty, build_corrupt_prefix(stack))
+
+
+def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Load a stack's finding history. If it is missing or invalid, all findings count as new.
 
     Raises:
         PublishError: s3:GetObject failed.
     """
-    empty = FindingHistory(
-        stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
-    )
-    stored = get_versioned(bucket, build_history_key(stack))
-    if stored.body is None:
-        return VersionedHistory(empty)
-    try:
-        return VersionedHistory(_parse_history(stored.body, stack), stored.etag)
-    except InvalidObjectError as error:
-        return VersionedHistory(empty, stored.etag, error)
-
-
-def update_history(
-    bucket: ReportBucket,
-    stack: StackId,
-    stored: VersionedHistory,
-    update: Callable[[FindingHistory], FindingHistory],
-) -> VersionedHistory:
-    """Update a stack's finding history with a conditional s3:PutObject.
-
-    A corrupt or outdated object is copied first, and the new history gets a notice about it.
-
-    Args:
-        bucket: The reports bucket.
-        stack: The stack that the history belongs to.
-        stored: The result of `load_history` or of an earlier update.
-        update: Returns the new history. After a write conflict, it is called again on the reloaded one.
-
-    Returns:
-        The saved history and its ETag.
-
-    Raises:
-        PublishError: An S3 request failed, every attempt conflicted, or the object has a newer version.
-    """
-    key = build_history_key(stack)
-    for _ in range(_MAX_ATTEMPTS):
-        history = stored.history
-        if stored.error:
-            notice = preserve_invalid(bucket, key, stored.error, build_corrupt_prefix(stack))
-            notice = notice.append("Open findings are alerted again as new.")
-            history = history.model_copy(update={"pending_notices": [notice]})
-        history = update(history).keep_unknown_fields(stored.history)
-        if etag := put_if_unchanged(bucket, key, history.to_json_bytes(), stored.etag):
-            return VersionedHistory(history, etag)
-        stored = load_history(bucket, stack)
-    raise PublishError(
-        f"s3://{bucket.name}/{key} was not saved because every write conflicted. "
-        "Check that the role has s3:GetObject on it."
-    )
-
-
-def has_valid_keys(stack: StackId, findings: Iterable[TrackedFinding]) -> bool:
-    """Check stored findings. One with a corrupt id would never be reported again, and would look resolved."""
-    return all(f.key == compute_finding_key(stack, f.logical_id, f.path) for f in findings)
-
-
-def _parse_history(body: bytes, stack: StackId) -> FindingHistory:
-    history = FindingHistory.parse(body)
-    is_valid = (history.stack, history.region) == (stack.name, stack.region) and has_valid_keys(
-        stack, history.findings
-    )
-    # The scanner scans every name in `nested`.
-    is_valid = is_valid and all(name.startswith(f"{stack.name}~") for name in history.nested)
-    if not is_valid or "findings" not in history.model_fields_set:
-        raise InvalidObjectError(body)
-    return history
+    return locate_history(bucket, stack).load()

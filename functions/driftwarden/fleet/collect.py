@@ -21,8 +21,8 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model import FindingHistory
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import (
@@ -50,7 +50,7 @@ _TOO_LARGE: Final = (
     "Its account has too many findings for the fleet to summarize, so this stack's alerts wait. "
     "List them with `driftwarden status`, and fix them or exclude stacks."
 )
-_ROW_FORMAT: Final = "3"
+_ROW_FORMAT: Final = "4"
 """Raise it when rows get a field, so that those that an earlier release cached are built again."""
 
 
@@ -121,7 +121,7 @@ class StoredResults:
 
     def _load_history(self, stack: StackId) -> FindingHistory:
         """Load the history, and the latest report only if it has something that the history lacks."""
-        history = load_history(self._reports, stack).history
+        history = load_history(self._reports, stack).record
         is_recent = self.modified[stack] - self._entries[stack][0]["LastModified"] <= _PUBLISH_TIME
         if (history.last_scan and is_recent) or not (report := load_latest_report(self._reports, stack)):
             return history

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import chain, zip_longest
-from typing import Any, Final, Literal, Self, TypeVar
+from typing import Any, Final, Literal, TypeVar
 
 from pydantic import Field
 
@@ -36,6 +36,7 @@ class FleetMember(ExtensibleModel):
         is_unlisted: Whether its account, bucket or region could not be listed in the last run.
         revision: Changes with every deployment; empty if unknown.
         due_since: When a run first found the scan due that the last run requested or left over, if any.
+        appeared_at: When a run first listed it; "" if it may have existed before the run before that.
     """
 
     key_fields = ("account", "region", "stack", "source")
@@ -51,6 +52,7 @@ class FleetMember(ExtensibleModel):
     is_unlisted: bool = False
     revision: str = ""
     due_since: Timestamp | Literal[""] = ""
+    appeared_at: Timestamp | Literal[""] = ""
 
     @property
     def stack_id(self) -> StackId:
@@ -64,12 +66,22 @@ class FleetMember(ExtensibleModel):
 
 
 class DiscoveryFailure(ExtensibleModel):
-    """An account, region, bucket or state file that discovery could not use, and the reason."""
+    """An account, region, bucket or state file that discovery could not use, and the reason.
+
+    Attributes:
+        stacks: Number of watched stacks that are not scanned because of it.
+    """
 
     key_fields = ("source",)
 
     source: str
     reason: str
+    stacks: int = 0
+
+    @property
+    def is_expected(self) -> bool:
+        """Whether the account is so new that its reader role may not exist yet."""
+        return self.source.endswith(_NEW_ACCOUNT) and not self.stacks
 
 
 class MemberAccounts(ExtensibleModel):
@@ -95,8 +107,6 @@ class StackInventory(VersionedModel):
 
     Attributes:
         listed_accounts: The accounts whose state sources could all be listed, even if they have no stack.
-        pending_removals: Removed stacks whose alert is still due.
-        pending_gaps: The `source` of each gap whose alert is still due.
         destroyed: Removed stacks whose last scan is still due.
         marks: What event history has shown, for each account and region.
         global_regions: The regions that log the global services of each account's stacks.
@@ -113,8 +123,6 @@ class StackInventory(VersionedModel):
     members: list[FleetMember] = Field(default=[])
     gaps: list[DiscoveryFailure] = Field(default=[])
     listed_accounts: list[str] = Field(default=[])
-    pending_removals: list[FleetMember] = Field(default=[])
-    pending_gaps: list[str] = Field(default=[])
     destroyed: list[FleetMember] = Field(default=[])
     marks: list[RegionMarks] = Field(default=[])
     global_regions: dict[str, list[str]] = Field(default={})
@@ -129,30 +137,20 @@ class StackInventory(VersionedModel):
         """`reminder_seconds` as intervals."""
         return {level: timedelta(seconds=seconds) for level, seconds in self.reminder_seconds.items()}
 
-    def mark_alerted(self) -> Self:
-        """Return a copy in which no alert is due."""
-        return self.model_copy(update={"pending_removals": [], "pending_gaps": []})
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InventoryChanges:
     """A new inventory and its differences from the previous one.
 
     `discovered` lists the stacks to scan. `destroyed` lists the removed stacks that the configuration still
-    selects; one last scan closes their findings.
+    selects; one last scan closes their findings. `unselected` lists the other removed stacks.
     """
 
     inventory: StackInventory
     discovered: tuple[FleetMember, ...]
     new: tuple[StackId, ...]
-    removed: tuple[StackId, ...]
-    new_failures: tuple[DiscoveryFailure, ...]
+    unselected: tuple[StackId, ...]
     destroyed: tuple[FleetMember, ...] = ()
-
-    @property
-    def needs_notification(self) -> bool:
-        """Whether stacks were removed or new failures occurred. New stacks need no notification."""
-        return bool(self.removed or self.new_failures)
 
 
 def build_scan_request(fleet: str, stack: StackId) -> dict[str, Any]:
@@ -182,7 +180,10 @@ def refresh_accounts(
 
 
 def refresh_inventory(
-    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
+    listings: Mapping[StateSource, StackListing],
+    previous: StackInventory,
+    accounts: MemberAccounts,
+    now: str = "",
 ) -> InventoryChanges:
     """Compare the listed stacks with the previous inventory.
 
@@ -190,15 +191,20 @@ def refresh_inventory(
         listings: The stacks of each state source, with redacted problems. Each source has a role ARN.
         previous: Inventory of the previous run. Its stacks are retained where there is a problem.
         accounts: The organization's accounts.
+        now: The `appeared_at` of a stack that the previous run would have listed.
     """
     members: dict[StackId, FleetMember] = {}
     failures = [*accounts.failures, *_list_gaps(listings, previous, accounts)]
-    due_since = {member.stack_id: member.due_since for member in previous.members}
+    known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
+    gaps = {gap.source for gap in previous.gaps}
     for source, listing in listings.items():
         if listing.invalid:
             failures.append(DiscoveryFailure(source=f"{source}, invalid names", reason=listing.invalid))
         for ref in filter(source.includes, listing.refs):
-            member = _build_member(source, ref, listing, due_since)
+            was_listed = (
+                source.account in previous.listed_accounts and f"{source}{_REGION}{ref.region}" not in gaps
+            )
+            member = _build_member(source, ref, listing, known, now if was_listed else "")
             if not ref.region:
                 failures.append(_build_missing_region_failure(source, ref))
             elif (first := members.setdefault(member.stack_id, member)) is not member:
@@ -213,27 +219,20 @@ def refresh_inventory(
             retained.append(member.model_copy(update={"is_unlisted": True}))
         elif origin.includes(member.stack_id.ref) and is_valid_ref(member.stack_id.ref):
             destroyed.append(member.model_copy(update={"due_since": ""}))
-    current = {*members, *(member.stack_id for member in retained)}
-    known = {member.stack_id: member for member in (*previous.pending_removals, *previous.members)}
-    removed = sorted(known.keys() - current)
-    reported = {gap.source for gap in previous.gaps}.difference(previous.pending_gaps)
-    new_failures = [f for f in failures if f.source not in reported and not f.source.endswith(_NEW_ACCOUNT)]
+    current = {*members, *(member.stack_id for member in (*retained, *destroyed))}
     inventory = StackInventory(
         fleet=previous.fleet,
         accounts=accounts,
         members=[*members.values(), *retained],
         gaps=failures,
         listed_accounts=_list_readable_accounts(listings),
-        pending_removals=[known[stack] for stack in removed],
-        pending_gaps=[failure.source for failure in new_failures],
     )
     return InventoryChanges(
         inventory=inventory.keep_unknown_fields(previous),
         discovered=tuple(members.values()),
         new=tuple(sorted(members.keys() - known.keys())),
-        removed=tuple(removed),
+        unselected=tuple(sorted({member.stack_id for member in previous.members} - current)),
         destroyed=tuple(destroyed),
-        new_failures=tuple(new_failures),
     )
 
 
@@ -247,12 +246,17 @@ def _list_gaps(
     listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
 ) -> list[DiscoveryFailure]:
     """Return one gap per unreadable source or region. A role that fails for both sources is one gap."""
-    gaps = {}
+    gaps: dict[tuple[str | None, str, str], DiscoveryFailure] = {}
+    by_source: Mapping[Any, list[FleetMember]] = group_by(previous.members, lambda member: member.source_key)
     for source, listing in listings.items():
         for region, reason in listing.problems.items():
             new = _NEW_ACCOUNT if source.role_arn in accounts.added_at else ""
             name = f"{source}{_REGION}{region}" if region else f"{source}{new}"
-            gaps[source.role_arn, region, reason] = DiscoveryFailure(source=name, reason=reason)
+            key, own = (source.role_arn, region, reason), by_source.get(_get_source_key(source), ())
+            stacks = sum(region in ("", member.region) for member in own) + (
+                gaps[key].stacks if key in gaps else 0
+            )
+            gaps[key] = DiscoveryFailure(source=name, reason=reason, stacks=stacks)
     # A denied region is not alerted again when its account is readable again.
     unreadable = {f"{source}{_REGION}" for source, listing in listings.items() if "" in listing.problems}
     regional = (gap for gap in previous.gaps if "".join(gap.source.partition(_REGION)[:2]) in unreadable)
@@ -270,8 +274,9 @@ def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | 
 
 
 def _build_member(
-    source: StateSource, ref: StackRef, listing: StackListing, due_since: Mapping[StackId, str]
+    source: StateSource, ref: StackRef, listing: StackListing, known: Mapping[StackId, FleetMember], now: str
 ) -> FleetMember:
+    previous = known.get(StackId.from_ref(ref, source.account))
     return FleetMember(
         account=source.account,
         region=ref.region,
@@ -282,7 +287,8 @@ def _build_member(
         state_prefix=source.state_prefix,
         owner=source.get_owner(ref.name),
         revision=listing.revisions.get(ref.region, {}).get(ref.name, ""),
-        due_since=due_since.get(StackId.from_ref(ref, source.account), ""),
+        due_since=previous.due_since if previous else "",
+        appeared_at=previous.appeared_at if previous else now,
     )
 
 

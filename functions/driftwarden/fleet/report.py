@@ -24,14 +24,9 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.findings.alert_policy import ReminderPeriod, find_unsent_changes, iter_reminders
-from driftwarden.findings.model import (
-    SCAN_FAILURE_ID,
-    FindingHistory,
-    FindingState,
-    LastScan,
-    TrackedFinding,
-)
+from driftwarden.findings.history import FindingHistory, LastScan
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo, ToolInfo
 from driftwarden.reports.records import Record
@@ -117,7 +112,7 @@ class StackRow(ExtensibleModel):
         report_key: Key of the latest report: its HTML page if it has findings, otherwise the JSON.
         destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
         alert_due: Whether updates are waiting to be alerted.
-        alerted_at: The oldest alert of an open finding, by how often a fleet reminds of that finding.
+        alerted_at: The oldest alert of what is open, by its severity, or under `weekly` at any severity.
         is_logged: Whether the event log has all of the stack's events.
         used_rules: Ids of the rules that matched in the stack.
         etags: Identifies the stored objects that the row was built from; empty if it must not be reused.
@@ -150,7 +145,7 @@ class StackRow(ExtensibleModel):
     interval_minutes: int = 0
     state_uri: str = ""
     alert_due: bool = False
-    alerted_at: dict[ReminderPeriod, str] = Field(default={})
+    alerted_at: dict[str, str] = Field(default={})
     is_logged: bool = False
     used_rules: list[str] = Field(default=[])
     etags: str = ""
@@ -258,6 +253,7 @@ def build_row(history: FindingHistory) -> StackRow:
     findings, last = history.open_findings, history.last_scan or LastScan()
     counts, scanner = Counter(finding.level for finding in findings), last.scanner or ScannerInfo()
     has_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in findings)
+    updates = list_updates(history, history.updated_at)
     return StackRow(
         account=history.account,
         region=to_json_value(history.region),
@@ -283,8 +279,8 @@ def build_row(history: FindingHistory) -> StackRow:
         has_gate=scanner.has_gate,
         interval_minutes=scanner.interval_minutes,
         state_uri=history.state_uri,
-        alert_due=find_unsent_changes(history).is_alert_due,
-        alerted_at=dict(sorted(((period, at) for _, period, at in iter_reminders(history)), reverse=True)),
+        alert_due=any(update.is_due for update in updates),
+        alerted_at=dict(sorted(((u.period, u.status.at) for u in updates if u.period), reverse=True)),
         used_rules=history.used_rules,
         is_logged="logged" in history.model_fields_set and not history.pending_events,
     )

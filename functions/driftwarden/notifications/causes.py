@@ -1,32 +1,65 @@
-"""The updates that a fleet alerts, and the cause that those of several stacks can share."""
+"""An update, which is one fact to send, and the cause that the updates of several stacks can share."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from dataclasses import dataclass, replace
-from functools import cached_property
-from typing import NamedTuple
+import hashlib
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import lru_cache
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.alert_policy import AlertableChanges
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.facts import Problem
 from driftwarden.findings.model import (
     SCAN_FAILURE_ID,
     SUPPRESSED_STATES,
-    FindingHistory,
+    ConfirmedValue,
     TrackedFinding,
 )
+from driftwarden.findings.sent import SentAlert
 from driftwarden.reports.document import Notice
+
+_METADATA_RULE: Final = "C-TEXT"
+
+Change: TypeAlias = Literal["new", "changed", "raised", "ended", "transient", "destroyed", "notice", "open"]
+"""How a fact differs from its last alert.
+
+A `transient` value was gone before it was sent. A `destroyed` finding is still open, but its stack is gone.
+An `open` one is unchanged, so it appears only in reminders.
+"""
+
+
+class Route(StrEnum):
+    """Where a message goes. `TOPIC` is the owner's topic, or else the shared one."""
+
+    URGENT = "urgent"
+    CHAT = "chat"
+    TOPIC = "topic"
+
+
+class Hold(StrEnum):
+    """Why an update is not sent yet. The value completes the sentence "It is held, because ..."."""
+
+    DEPLOY = "a deploy of this stack may explain the change; that wait lasts up to an hour"
+    OTHER_DEPLOY = "a deploy of another stack may explain the change; that wait lasts up to an hour"
+    FLAPPING = "it keeps changing, so it waits for the next reminder"
+    UNCHECKED = "the last scan could not confirm the end"
+    UNSAVED = "the end could not be stored"
+    SAME_CAUSE = "the same cause was just sent; more of it waits for up to five minutes"
+    NEXT_RUN = "only a run sees all stacks with this cause"
+    TOO_MANY = "ten messages about this file were sent in the last hour"
 
 
 class Cause(NamedTuple):
     """What updates must share to be one fact. Their values may differ (see `TrackedFinding.variant`).
 
     Attributes:
-        kind: The `kind` attribute of an alert about it.
-        topic: The resource type and top-level property, a tag's key, or the kind of a notice.
+        kind: The `kind` of an alert about it.
+        topic: The resource type and top-level property, a tag's key, a notice's kind or a problem's summary.
         rule: The severity rule of an open finding, or the state of a closed one.
-        is_over: The findings ended, and their values are no longer live or no longer drift.
+        is_over: It has ended, and subscribers knew of it. Its level then rates no message.
+        is_metadata: Only a tag or a description differs.
     """
 
     level: SeverityLevel
@@ -34,84 +67,104 @@ class Cause(NamedTuple):
     topic: str
     rule: str = ""
     is_over: bool = False
+    is_metadata: bool = False
 
     @property
     def rank(self) -> tuple[bool, int]:
         """Sorts the most severe cause first, and those that are over last."""
         return self.is_over, self.level.rank
 
-
-@dataclass(frozen=True, eq=False)
-class Update:
-    """A finding or notice of one stack that is due for an alert. `finding` describes it, if there is one."""
-
-    history: FindingHistory
-    item: TrackedFinding | Notice
-    finding: TrackedFinding | None = None
-
-    @cached_property
-    def cause(self) -> Cause:
-        finding = self.finding
-        if finding is None:
-            assert isinstance(self.item, Notice)  # noqa: S101 - narrows the type
-            kind = "undelivered" if self.item.kind == "undelivered" else "notice"
-            return Cause(self.item.severity, kind, self.item.kind)
-        topic = _format_topic(finding)
-        if finding.state in SUPPRESSED_STATES:
-            return Cause(finding.level, "accepted", topic, finding.state.value)
-        if not finding.is_open:
-            # The heading of a cause has the reason of its first finding.
-            reason = finding.state.value + ("" if finding.remains_live else finding.end_note)
-            return Cause(finding.level, "ended", topic, reason, is_over=not finding.remains_live)
-        kind = "drift" if finding.type else "failed" if topic == SCAN_FAILURE_ID else "incomplete"
-        return Cause(finding.level, kind, topic, finding.rule)
-
-    @property
-    def variant(self) -> str:
-        """Equal for two updates of one cause if they have the same value, apart from their own names."""
-        return (self.finding.variant or self.finding.digest) if self.finding else ""
-
-    @property
-    def other_accounts(self) -> tuple[str, ...]:
-        """The other AWS accounts that its value names, while that is live."""
-        return self.finding.other_accounts if self.finding and not self.cause.is_over else ()
-
     @property
     def is_critical(self) -> bool:
-        """Whether it is critical and its value is still live."""
-        return self.cause.level is SeverityLevel.CRITICAL and not self.cause.is_over
+        """Whether a message about it is critical."""
+        return self.level is SeverityLevel.CRITICAL and not self.is_over
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class Update:
+    """A finding, problem or notice, compared with its last alert. A fleet can have 100,000, so it is small.
+
+    Attributes:
+        stack: None for a fact of a fleet, an account or a rule file.
+        owner: Whose topic gets it; "" for the shared one.
+        id: Its key in `SentRecord`.
+        status: What is recorded once it is sent. For an `open` update, what was recorded.
+        item: The problem or notice, or the value of a `transient` finding.
+        route: `TOPIC` includes chat.
+        hold: Why its own facts keep it from being sent.
+        is_covered: Another alert announces it, such as that about a new rule. It is only recorded.
+        period: Which reminder has it: a severity, or `weekly` at any severity. "" if none does.
+        is_initial: The stack's first scan found it.
+        exit_status: The combined status of its stack's open findings.
+    """
+
+    stack: StackId | None
+    owner: str
+    id: str
+    change: Change
+    cause: Cause
+    status: SentAlert
+    item: Problem | Notice | ConfirmedValue | None = None
+    route: Route = Route.TOPIC
+    hold: Hold | None = None
+    is_covered: bool = False
+    period: str = ""
+    is_initial: bool = False
+    variant: str = ""
+    other_accounts: tuple[str, ...] = ()
+    first_seen: str = ""
+    exit_status: int = 0
 
     @property
-    def is_initial(self) -> bool:
-        """Whether it is a finding that the stack's first scan found, and that has not been alerted."""
-        item = self.item
-        return isinstance(item, TrackedFinding) and item.is_initial and item.is_open and not item.alerted
+    def is_due(self) -> bool:
+        """Whether a sender has to send or record it, unless the policy holds it."""
+        return self.change != "open" and not self.hold
+
+    @property
+    def is_about_stack(self) -> bool:
+        """Whether the alert of a single stack can describe it."""
+        return self.stack is not None and not isinstance(self.item, Problem)
 
 
-def list_updates(history: FindingHistory, changes: AlertableChanges) -> list[Update]:
-    """List what an alert with these changes is about."""
-    suppressed = {finding.fingerprint: finding for finding in changes.suppressed}
-    return [
-        *(Update(history, finding, finding) for finding in (*changes.listed, *changes.closed)),
-        *(Update(history, notice, suppressed.get(notice.fingerprint)) for notice in changes.notices),
-    ]
+def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
+    """Return the cause of a finding in its present state."""
+    kind, rule, is_over = "drift", finding.rule, False
+    if is_transient:
+        kind = "ended"
+    elif finding.state in SUPPRESSED_STATES:
+        kind, rule = "accepted", finding.state.value
+    elif not finding.is_open:
+        # The heading of a cause has the reason of its first finding.
+        kind, is_over = "ended", not finding.remains_live
+        rule = finding.state.value + (finding.end_note if is_over else "")
+    elif not finding.type:
+        kind = "failed" if finding.logical_id == SCAN_FAILURE_ID else "incomplete"
+    topic = format_topic(finding.type, finding.path) if finding.type else finding.logical_id
+    return _share(Cause(finding.level, kind, topic, rule, is_over, is_metadata(finding.rule, finding.level)))
 
 
-def select_changes(changes: AlertableChanges, updates: Collection[Update]) -> AlertableChanges:
-    """Restrict a stack's changes to some of its updates. The other open findings count as unchanged."""
-    selected = {id(update.item) for update in updates}
-    names = ("new", "changed", "raised", "reminders", "closed", "notices")
-    others = (finding for finding in changes.listed if id(finding) not in selected)
-    return replace(
-        changes,
-        unchanged=(*changes.unchanged, *others),
-        **{name: tuple(item for item in getattr(changes, name) if id(item) in selected) for name in names},
-    )
+def is_metadata(rule: str, level: SeverityLevel) -> bool:
+    """Return whether a finding is about a tag or a description, and no override has raised it."""
+    return rule == _METADATA_RULE and level is SeverityLevel.LOW
 
 
-def _format_topic(finding: TrackedFinding) -> str:
-    path = parse_path(finding.path)
+@lru_cache(maxsize=1024)
+def format_topic(resource_type: str, printed_path: str) -> str:
+    """Return the `Cause.topic` of a finding, such as `AWS::SQS::Queue Policy` or `Tags.Team`."""
+    path = parse_path(printed_path)
     if path[1:] and str(path[0]).endswith("Tags"):
         # One tagging job changes resources of every type.
         return format_path(("Tags", path[1]))
-    return f"{finding.type} {format_path(path[:1]) or 'deleted'}" if finding.type else finding.logical_id
+    return f"{resource_type} {format_path(path[:1]) or 'deleted'}"
+
+
+@lru_cache(maxsize=1024)
+def compute_id(*parts: object) -> str:
+    """Return a short key for `SentRecord`."""
+    return hashlib.sha256(ascii([*map(str, parts)]).encode()).hexdigest()[:16]
+
+
+@lru_cache(maxsize=1024)
+def _share(cause: Cause) -> Cause:
+    """Return one object for equal causes, to save memory."""
+    return cause

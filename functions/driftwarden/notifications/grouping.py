@@ -1,68 +1,75 @@
-"""Divides the updates of a fleet's run into messages, without I/O."""
+"""Divides the updates that are due into messages, without I/O."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
-from driftwarden.notifications.causes import Update
+from driftwarden.findings.sent import ReminderCounts
+from driftwarden.notifications.causes import Route, Update
 
 MESSAGES_PER_ACCOUNT: Final = 10
-"""Messages of one run that are about a single account. Its other updates share one message per owner."""
+"""Messages of one delivery that are about a single account. Its other updates share one message."""
 
-Grouping: TypeAlias = Literal["", "cause", "overflow", "inventory", "reminder"]
+Grouping: TypeAlias = Literal["", "cause", "deleted", "overflow", "inventory", "reminder"]
 """Why a message has several updates. It is empty for the alert of one stack."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Message:
-    """The updates that one owner gets in one alert, and the lines that introduce them."""
+    """The updates that one route gets in one alert.
 
+    Attributes:
+        owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
+        interval: If it reminds of open updates: the longest reminder interval that it covers.
+        counts: What a weekly reminder only counts.
+        watched: The numbers of stacks and accounts that an inventory covers.
+    """
+
+    route: Route
     owner: str
     grouping: Grouping
     updates: list[Update]
-    introduction: tuple[str, ...] = ()
+    interval: timedelta | None = None
+    counts: ReminderCounts | None = None
+    watched: tuple[int, int] = (0, 0)
 
     @property
     def rank(self) -> tuple[bool, int]:
-        """The rank of its most urgent cause."""
+        """The rank of its most severe cause."""
         return min(update.cause.rank for update in self.updates)
 
 
-def group_updates(updates: Iterable[Update], owners: Mapping[StackId, str]) -> list[Message]:
-    """Return the messages that together have each update once, most severe first.
-
-    Args:
-        updates: The updates that are due.
-        owners: The owner of each of their stacks.
-    """
-    by_owner = group_by(updates, lambda update: owners[update.history.stack_id])
-    messages = (message for owner, own in by_owner.items() for message in _group_by_cause(owner, own))
-    selected, counts, overflow = [], Counter[str](), dict[tuple[str, str], list[Update]]()
-    for message in sorted(messages, key=lambda message: message.rank):
-        account, *others = {update.history.account for update in message.updates}
+def group_updates(route: Route, owner: str, updates: Iterable[Update]) -> list[Message]:
+    """Return the messages that together have each update once, most severe first."""
+    selected, counts, overflow = [], Counter[str](), dict[str, list[Update]]()
+    for message in sorted(_group_by_cause(route, owner, list(updates)), key=lambda message: message.rank):
+        account, *others = {update.stack.account if update.stack else "" for update in message.updates}
         counts[account] += not others
         if others or counts[account] <= MESSAGES_PER_ACCOUNT:
             selected.append(message)
         else:
-            overflow.setdefault((message.owner, account), []).extend(message.updates)
-    for (owner, account), rest in overflow.items():
-        text = (
-            f"Account {account} has more than {MESSAGES_PER_ACCOUNT} alerts in this run. These are the rest."
-        )
-        selected.append(Message(owner, "overflow", rest, (text,)))
-    return selected
+            overflow.setdefault(account, []).extend(message.updates)
+    return [*selected, *(Message(route, owner, "overflow", rest) for rest in overflow.values())]
 
 
-def _group_by_cause(owner: str, updates: list[Update]) -> Iterator[Message]:
+def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator[Message]:
     """Yield a message for each set of stacks. Causes that affect the same stacks are one change."""
+    deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     stacks = {
-        cause: frozenset(update.history.stack_id for update in group)
+        cause: frozenset(update.stack for update in group) - deleted
         for cause, group in group_by(updates, lambda update: update.cause).items()
     }
-    for affected, group in group_by(updates, lambda update: stacks[update.cause]).items():
-        yield Message(owner, "cause" if len(affected) > 1 else "", group)
+
+    def get_key(update: Update) -> object:
+        if update.stack in deleted:
+            return "deleted"
+        return stacks[update.cause] if update.is_about_stack else update.cause.kind
+
+    for key, group in group_by(updates, get_key).items():
+        is_single = len({update.stack for update in group}) == 1 and group[0].stack is not None
+        yield Message(route, owner, "" if is_single else "deleted" if key == "deleted" else "cause", group)

@@ -19,7 +19,8 @@ from hypothesis.stateful import (
 
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import OPEN_STATES, FindingHistory
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import OPEN_STATES
 from driftwarden.reports.document import ScanReport
 from tests.handlers.alerts.memory_aws import MANAGED, RULES
 from tests.handlers.alerts.watched_fleet import FleetCloudFormationStack, FleetStack

@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.model import FindingHistory, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import TrackedFinding
 from tests.handlers.alerts.memory_aws import MANAGED, build_policy
 from tests.handlers.alerts.watched_stack import (
     HIDDEN,

@@ -7,8 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.findings.model import FindingHistory
-from driftwarden.notifications.bursts import BurstRecord
+from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument

@@ -22,7 +22,7 @@ from tests.handlers.alerts.watched_stack import WatchedCloudFormationStack, Watc
 FLEET, ALERTS_QUEUE = "all", "alerts"
 SETTINGS = {
     "changesQueue": "changes",
-    # Add with the setting: "alertsQueue": ALERTS_QUEUE,
+    "alertsQueue": ALERTS_QUEUE,
 }
 RUN_STOPS = "run stops"
 """A fault that ends a run after its scans."""

@@ -21,7 +21,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.findings.lifecycle import mark_reverted
-from driftwarden.findings.store import load_history, update_history
+from driftwarden.findings.store import load_history
 from driftwarden.reports.storage import keys
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_declaration
@@ -260,8 +260,8 @@ class WatchedStack(MemoryAws):
         self.live[name] = value
         bucket, now = ReportBucket(get_default_clients(), "reports"), format_timestamp(datetime.now(UTC))
         stored = load_history(bucket, self.id)
-        if stored.history.open_findings:
-            update_history(bucket, self.id, stored, lambda old: mark_reverted(old, {self.locate(name)}, now))
+        if stored.record.open_findings:
+            stored.update(lambda old: mark_reverted(old, {self.locate(name)}, now))
 
     def lock(self) -> None:
         now = int(time.time() * 1000)

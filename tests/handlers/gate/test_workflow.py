@@ -19,7 +19,8 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
 from tests.handlers.gate.conftest import approve_and_execute, get_id
 from tests.support.step_functions import RUN
 

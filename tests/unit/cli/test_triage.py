@@ -14,7 +14,8 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.model import FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.attributor import Attributor

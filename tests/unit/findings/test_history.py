@@ -11,7 +11,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
-from driftwarden.findings.model import AlertedStatus, FindingHistory, FindingState
+from driftwarden.findings.model import AlertedStatus, FindingState
+from driftwarden.findings.history import FindingHistory
 from tests.support.report_builders import ScannedResource, as_ignored, make_resource
 from tests.unit.findings.timelines import (
     HOUR,

@@ -233,5 +233,5 @@ def test_unchanged_partial_scan_sends_no_alert(
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
     assert (delivery.alerted, delivery.repeat, delivery.failed) == (None, False, False)
-    (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).history.findings
+    (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).record.findings
     assert (tracked.state.value, tracked.count) == ("new", 1)

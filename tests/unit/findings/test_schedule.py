@@ -9,14 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import (
-    COVERAGE_GAP_ID,
-    SCAN_FAILURE_ID,
-    AlertedStatus,
-    FindingHistory,
-    FindingState,
-    TrackedFinding,
-)
+from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, AlertedStatus, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
 
 EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"

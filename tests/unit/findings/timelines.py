@@ -19,7 +19,7 @@ from driftwarden.findings.alert_policy import (
 )
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.document import ScanReport
 from tests.support.alerts import assume_ends
 from tests.support.report_builders import ScannedResource, make_resource

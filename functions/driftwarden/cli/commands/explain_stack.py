@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -14,14 +15,16 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.timestamps import format_age, format_timestamp, parse_timestamp
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackId
-from driftwarden.findings.alert_reasons import AlertSender, explain_alerts
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.store import load_history
-from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.fleet.watched import StackQuery, WatchedStacks
-from driftwarden.reports.storage.keys import HISTORIES, build_fleet_key, build_stack_path
+from driftwarden.notifications.policy import Situation
+from driftwarden.notifications.reasons import explain_alerts
+from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store
 
@@ -71,7 +74,7 @@ def _explain(
     watched: WatchedStacks, stack: StackId, scanned: Mapping[StackId, datetime]
 ) -> Iterator[StyledLine]:
     target, stored = watched.find_target(stack), load_history(watched.reports, stack)
-    history, fleet = stored.history, target.name if isinstance(target, FleetScanTarget) else ""
+    history, fleet = stored.record, target.name if isinstance(target, FleetScanTarget) else ""
     if stack in scanned and not history.updated_at:
         raise PublishError(
             f"The finding history of {stack.description} {stored.error or 'is unreadable'}. "
@@ -92,7 +95,7 @@ def _explain(
     if target and target.interval_minutes and not history.destroyed_at:
         yield _describe_next_scan(watched, target, history)
     if history.updated_at and (target or not watched.deployment):
-        yield from _describe_findings(history, _load_sender(watched, stack, fleet))
+        yield from _describe_findings(history, _explain_alerts(watched, history, fleet))
         yield from _describe_gaps(watched, history)
 
 
@@ -133,24 +136,28 @@ def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: Fin
     return StyledLine(f"{label}: by {format_timestamp(due)}.{note}")
 
 
-def _load_sender(watched: WatchedStacks, stack: StackId, fleet: str) -> AlertSender:
+def _explain_alerts(
+    watched: WatchedStacks, history: FindingHistory, fleet: str
+) -> list[tuple[TrackedFinding, str]]:
+    situation = Situation(now=format_timestamp(datetime.now(UTC)), fleet=fleet, is_run=False)
     if fleet:
-        state = watched.reports.load(build_fleet_key(fleet, "alerts.json"), AlertState) or AlertState()
-        inventory = watched.inventories[fleet]
-        has_failed = build_stack_path(stack) in state.unsent_stacks
-        return AlertSender(
-            fleet=fleet, has_failed=has_failed, reminders=inventory.reminders if inventory else None
+        state, inventory = (
+            locate_alert_state(watched.reports, fleet).load().record,
+            watched.inventories[fleet],
         )
-    if watched.deployment is None:
-        return AlertSender()
-    control = open_control_store(
-        watched.deployment.clients, watched.deployment.main.outputs.get(CONTROL_OUTPUT)
-    )
-    return AlertSender(reminders=control.load_rule_file().reminders)
+        situation = replace(situation, reminders=inventory.reminders if inventory else {})
+        has_failed = build_stack_path(history.stack_id) in state.unsent_stacks
+        return explain_alerts(history, state.sent, situation, has_failed=has_failed)
+    if deployment := watched.deployment:
+        control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
+        situation = replace(situation, reminders=control.load_rule_file().reminders)
+    # The scanner of a listed stack delivers right after each scan.
+    return explain_alerts(history, history.sent, situation, has_failed=deployment is not None)
 
 
-def _describe_findings(history: FindingHistory, sender: AlertSender) -> Iterator[StyledLine]:
-    reasons = explain_alerts(history, sender)
+def _describe_findings(
+    history: FindingHistory, reasons: Sequence[tuple[TrackedFinding, str]]
+) -> Iterator[StyledLine]:
     for finding, reason in reasons:
         state = "open" if finding.is_open else finding.state
         yield StyledLine("")
@@ -161,12 +168,15 @@ def _describe_findings(history: FindingHistory, sender: AlertSender) -> Iterator
         yield StyledLine(f"  {history.get_id(finding)}", "dim")
         yield StyledLine(f"  {reason}")
     yield StyledLine("")
-    if not reasons:
+    if history.waiting_event:
+        yield StyledLine(f"{history.waiting_event} Its edit, if any, is not known yet.", "warn")
+    elif not reasons:
         yield StyledLine("Nothing was found, so there was nothing to alert.")
     for notice in history.pending_notices:
         yield StyledLine(f"Not alerted yet: {notice.message}", "warn")
-    for sink, since in history.failing_sinks.items():
-        yield StyledLine(f"Delivery to {sink} failed at {since}. Each scan retries it.", "warn")
+    for problem in history.problems:
+        if not problem.ended_at:
+            yield StyledLine(f"Since {problem.since}: {problem.message}", "warn")
 
 
 def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[StyledLine]:

@@ -118,7 +118,7 @@ def _find_matches(
             session.out.warn(
                 f"{stack.description} is not listed, because its finding history {stored.error}."
             )
-        history, load_report = stored.history, cache(partial(load_report_at, bucket, stack))
+        history, load_report = stored.record, cache(partial(load_report_at, bucket, stack))
         ignored = (item for item in history.suppressed if item.state is FindingState.IGNORED)
         candidates = (
             StoredFinding(stack, history, load_report(item.last_seen), item)

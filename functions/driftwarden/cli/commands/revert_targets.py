@@ -67,7 +67,7 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
     """Use the scanners' histories, because a requester may have no access to the stack's template."""
 
     def list_findings(stack: StackId) -> list[object]:
-        findings = load_history(bucket, stack).history.open_findings
+        findings = load_history(bucket, stack).record.open_findings
         return [finding for finding in findings if contains_construct(path, finding.construct_path)]
 
     found = search_stacks(stacks, path, list_findings)

@@ -22,11 +22,11 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.findings.alert_policy import find_unsent_changes
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
 from driftwarden.fleet.scanners import get_stack_scanner, invoke_scanner
 from driftwarden.fleet.watched import StackQuery, WatchedStacks
+from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES, build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
@@ -119,8 +119,8 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
             f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
         ) from error
     alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
-    if fleet and find_unsent_changes(load_history(deployment.reports, report.stack_id).history).is_alert_due:
-        alert = f"The next run of fleet {fleet} announces the change."
+    if fleet and has_due_updates(load_history(deployment.reports, report.stack_id).record, only_topic=True):
+        alert = f"Fleet {fleet} announces the change within a few minutes."
     message = " ".join([alert, *body["problems"]])
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
 

@@ -66,7 +66,7 @@ def list_recorded_regions(session: CommandSession, options: Mapping[str, Any], n
 def find_scanner(bucket: ReportBucket, stack: StackId) -> ScannerInfo | None:
     """Return the scanner of a stack, or None if it has none or its history cannot be read."""
     with suppress(PublishError):
-        if last := load_history(bucket, stack).history.last_scan:
+        if last := load_history(bucket, stack).record.last_scan:
             return last.scanner
     return None
 

@@ -9,7 +9,8 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import find_stack, is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
-from driftwarden.findings.model import FindingHistory, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.store import load_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
@@ -87,7 +88,7 @@ def load_stored_finding(
     stored = load_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
-    history = stored.history
+    history = stored.record
     entries = (*history.open_findings, *history.suppressed, *history.findings)
     tracked = next((item for item in entries if history.get_id(item) == finding_id), None)
     # A partial scan does not replace the latest report, and that report omits an ended finding.

@@ -11,8 +11,8 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.redacted import NO_VALUE
-from driftwarden.findings.alert_policy import AlertableChanges
 from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.notifications.alert.changes import AlertableChanges
 from driftwarden.notifications.alert.summary import AlertSummary
 from driftwarden.reports.display import SIDES, get_sides, sort_findings, summarize_children
 from driftwarden.reports.document import ScanReport
@@ -34,12 +34,14 @@ class AlertContext:
         location: Location of the stored report, or None if storing it failed.
         storage_error: Redacted reason why the report could not be stored.
         owner: Owner of the stack, if known.
+        notes: More lines for the text.
     """
 
     changes: AlertableChanges
     location: ReportLocation | None = None
     storage_error: str = ""
     owner: str = ""
+    notes: Sequence[str] = ()
 
 
 def build_alert_content(document: ScanReport, context: AlertContext, *, limit: int) -> dict[str, Any]:
@@ -84,7 +86,7 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
         "summary": document.summary.model_dump(by_alias=True),
         **_build_error_fields(document),
         **_build_lists(summary, findings, limit),
-        "notes": summary.list_notes(),
+        "notes": [*summary.list_notes(), *context.notes],
         # A truncated command could act on more than its finding.
         "nextSteps": [step for step in summary.list_steps() if len(step) <= 2 * _MAX_TEXT_LENGTH],
         **_build_links(document, context),
@@ -93,7 +95,7 @@ def build_alert_content(document: ScanReport, context: AlertContext, *, limit: i
 
 def _build_history_fields(summary: AlertSummary, limit: int) -> dict[str, Any]:
     changes, document = summary.changes, summary.document
-    names = ("new", "changed", "raised", "closed", "accepted", "flapping", "deferred", "notices")
+    names = ("new", "changed", "raised", "closed", "transient", "accepted", "flapping", "deferred", "notices")
     counts = {name: len(getattr(changes, name)) for name in names}
     counts["overwritten"] = sum(finding.state is FindingState.OVERWRITTEN for finding in changes.closed)
     counts["unverified"] = len(summary.unverified)
@@ -104,6 +106,7 @@ def _build_history_fields(summary: AlertSummary, limit: int) -> dict[str, Any]:
             _build_accepted_fields(document, reported.get(f.key)) | _build_tracked_fields(summary, f)
             for f in changes.accepted[:limit]
         ],
+        "transient": [_build_transient_fields(summary, finding) for finding in changes.transient[:limit]],
         "flapping": [_build_tracked_fields(summary, finding) for finding in changes.flapping[:limit]],
         "unverified": [_build_tracked_fields(summary, finding) for finding in summary.unverified[:limit]],
         "notices": [
@@ -146,6 +149,17 @@ def _build_tracked_fields(summary: AlertSummary, finding: TrackedFinding) -> dic
             **{name: value for name, value in optional.items() if value},
         }
     )
+
+
+def _build_transient_fields(summary: AlertSummary, finding: TrackedFinding) -> dict[str, Any]:
+    """Return the fields of an end, and under `drift` why the value mattered."""
+    optional = {"author": finding.who and finding.who.summary, "otherAccounts": list(finding.other_accounts)}
+    fields = {
+        "drift": finding.reason or finding.description,
+        "seenAt": finding.last_seen,
+        **{n: v for n, v in optional.items() if v},
+    }
+    return _build_tracked_fields(summary, finding) | _shorten_texts(fields)
 
 
 def _build_accepted_fields(document: ScanReport, finding: Finding | None) -> dict[str, Any]:

@@ -25,15 +25,13 @@ _MIN_NAME_LENGTH: Final = 32
 _NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackResource[0-9A-F]{8}")
 _LIST_LIMITS: Final = (60, 20, 5, 0)
 _TEXT_ATTRIBUTES: Final = ("stack", "region", "source", "account", "owner", "kind", "severity", "change")
-_LEVEL_BY_KIND: Final = {"failed": "error", "resolved": "info", "ended": "info"}
-"""Starts the subject of an alert that has no finding with a severity."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Alert:
-    """An SNS message with plain-text and JSON bodies, and attributes for filter policies.
+    """An SNS message with plain-text and JSON bodies, and attributes that SNS may drop.
 
-    A list is sent as a `String.Array`, which a filter policy matches if it matches any element.
+    A list is sent as a `String.Array`.
     """
 
     subject: str
@@ -76,7 +74,7 @@ def fit_to_sns_limit(build: Callable[[int], Alert], limits: Sequence[int]) -> Al
 
 
 def _build_from_payload(payload: dict[str, Any], headline: Headline, location: str) -> Alert:
-    level = payload.get("severity") or _LEVEL_BY_KIND.get(payload["kind"], "warning")
+    level = payload.get("severity", "info")
     if payload["repeat"] and payload["kind"] != "drift":
         headline = headline._replace(counts=f"{headline.counts} (unchanged)")
     return Alert(

@@ -13,7 +13,7 @@ from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, for
 from driftwarden.reports.document import Notice
 
 
-def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice], deployment: str) -> Alert:
+def build_rules_alert(uri: str, notices: Sequence[Notice], deployment: str) -> Alert:
     """Build one alert with the redacted `notices` about the file at `uri`, the most severe first."""
     ranked = sorted(notices, key=lambda notice: notice.severity.rank)
     level = ranked[0].severity.value
@@ -22,6 +22,7 @@ def build_rules_alert(uri: str, source: SourceKind, notices: Sequence[Notice], d
     if any(notice.message.startswith(INVALID_FILE) for notice in ranked):
         headline, advice = "the stored file is invalid", "Correct the file, and store it with `rules store`."
     options: tuple[str, ...] = ()
+    source = SourceKind.CDKD if "/_driftwarden/" in uri else SourceKind.CLOUDFORMATION
     if source is SourceKind.CDKD:
         bucket, *prefix, _, _ = uri.removeprefix("s3://").split("/")
         options = ("--source", "cdkd", "--state-bucket", bucket, "--state-prefix", "/".join(prefix))

@@ -20,8 +20,8 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.installation import get_installation
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.alert_policy import AlertableChanges
 from driftwarden.findings.model import COVERAGE_GAP_ID, SUPPRESSED_STATES, FindingState, TrackedFinding
+from driftwarden.notifications.alert.changes import AlertableChanges
 from driftwarden.reports.display import format_levels, sort_findings
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.next_steps import NextStep, StackCommands
@@ -86,9 +86,14 @@ class AlertSummary:
 
     @cached_property
     def unverified(self) -> list[TrackedFinding]:
-        """The open findings in the scan's scope that it could not check, most severe first."""
+        """The open findings that the scan could not check, or that are due but outside its scope, most severe first."""
         findings = (*self.changes.listed, *self.changes.unchanged, *self.changes.deferred)
-        return sorted((f for f in findings if f.state is FindingState.UNKNOWN), key=lambda f: f.level.rank)
+        unchecked = (
+            f
+            for f in findings
+            if f.state is FindingState.UNKNOWN or (f.type and not self.document.covers(f.logical_id))
+        )
+        return sorted(unchecked, key=lambda finding: finding.level.rank)
 
     @cached_property
     def uncompared(self) -> list[ResourceResult]:
@@ -105,28 +110,29 @@ class AlertSummary:
 
     @property
     def kind(self) -> AlertKind:
-        """The `kind` message attribute. Only `resolved` says that the stack has no open finding."""
+        """The alert's `kind`. Only `resolved` says that the stack has no open finding."""
         changes = self.changes
-        if self.document.error:
+        if self.document.error or self.document.destroyed:
             return "destroyed" if self.document.destroyed else "failed"
         if changes.listed:
-            return "drift" if self.drift else "incomplete"
+            return "drift" if self.drift or any(f.type for f in changes.unnotified) else "incomplete"
         if changes.accepted or changes.notices:
             return "accepted" if changes.accepted else "notice"
         is_over = self.exit_status == CLEAN and not any(finding.remains_live for finding in changes.closed)
-        return "resolved" if is_over else "ended"
+        return "resolved" if is_over and not changes.transient else "ended"
 
     @property
     def level(self) -> SeverityLevel | None:
-        """The `severity` message attribute. A destroyed stack's resources may still have their findings."""
+        """The alert's `severity`. A destroyed stack's resources may still have their findings."""
         changes = self.changes
         findings = (
             *changes.listed,
             *changes.accepted,
+            *changes.transient,
             *(finding for finding in changes.closed if finding.remains_live),
             *(self.unverified if self.kind == "destroyed" else ()),
         )
-        levels = {*(f.level for f in findings if f.type), *(notice.severity for notice in changes.notices)}
+        levels = {*(f.level for f in findings), *(notice.severity for notice in changes.notices)}
         return next((level for level in SeverityLevel if level in levels), None)
 
     @cached_property
@@ -136,6 +142,7 @@ class AlertSummary:
         words = {"new": "drifted", "expired": "open again", "raised": "more severe", "reminder": "still open"}
         return [
             *((words.get(self.updates[f.key], "changed again"), f) for f in changes.listed if f.type),
+            *(("has ended", finding) for finding in changes.transient),
             *((finding.state.value, finding) for finding in changes.accepted),
             *(("to review", notice) for notice in changes.other_notices),
             *(("not compared", resource) for resource in self.uncompared),
@@ -144,20 +151,25 @@ class AlertSummary:
 
     @cached_property
     def headline(self) -> Headline:
-        """The sentence of the most severe open or accepted finding, or else what happened."""
+        """The sentence of the most severe open, accepted or transient finding, or else what happened."""
+        if self.document.destroyed:
+            return Headline("no longer exists")
         if error := self.document.error:
             denial = "access was denied" if mentions_denial(error.message) else ""
-            failure = Headline("the scan failed", _FAILURE_CAUSES.get(error.error_class, denial))
-            return Headline("no longer exists") if self.document.destroyed else failure
+            return Headline("the scan failed", _FAILURE_CAUSES.get(error.error_class, denial))
         counts = Counter(word for word, _ in self.items)
         findings = ((word, item) for word, item in self.items if isinstance(item, TrackedFinding))
-        live = [(word, item) for word, item in findings if item.is_open or item.state in SUPPRESSED_STATES]
+        live = [
+            (word, item)
+            for word, item in findings
+            if item.is_open or item.state in SUPPRESSED_STATES or word == "has ended"
+        ]
         if live:
             word, finding = min(live, key=lambda pair: (pair[1].level.rank, pair[0] == "still open"))
             others = counts - Counter([word])
             rest = "".join(f", {n:,} {'more' if other == word else other}" for other, n in others.items())
             text = ("" if word == "drifted" else f"{word}: ") + remove_details(self._describe(finding))
-            return Headline(text, _format_name(finding), rest)
+            return Headline(text, _format_name(finding) if finding.type else "", rest)
         word, item = self.items[0] if len(self.items) == 1 else ("", None)
         if isinstance(item, TrackedFinding) and not item.type:
             return Headline(item.end_reason)
@@ -167,7 +179,7 @@ class AlertSummary:
 
     def _describe(self, finding: TrackedFinding) -> str:
         """The history drops the sentence of a finding that closes, but the report has an accepted one."""
-        candidates = () if finding.summary else self.document.findings
+        candidates = () if finding.summary or finding in self.changes.transient else self.document.findings
         reported = next((f for f in candidates if self.document.get_key(f) == finding.key), None)
         return summarize_finding(reported) if reported else finding.description
 

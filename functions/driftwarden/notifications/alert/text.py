@@ -76,12 +76,17 @@ def _iter_items(content: Mapping[str, Any]) -> Iterator[_Item]:
     reminders = [entry for entry in content["findings"] if entry.get("update") == "reminder"]
     shown = (*updated[:_MAX_NEW_FINDINGS], *reminders[:_MAX_PER_GROUP])
     yield from (_describe_open(entry) for entry in content["findings"] if entry in shown)
+    transient = content.get("transient", [])
+    # The entry of a transient finding also says how it ended.
+    described = {entry["id"] for entry in transient}
+    ended = [e for e in content["closed"] if "remainsLive" in e or e["id"] not in described]
     groups = (
+        (_describe_transient, transient),
         (_describe_accepted, content.get("accepted", [])),
         (_describe_unverified, [entry for entry in content.get("unverified", ()) if "update" in entry]),
         (_describe_notice, [entry for entry in content.get("notices", ()) if "findingId" not in entry]),
         (_describe_uncompared, [entry for entry in content["notCompared"] if "update" in entry]),
-        (_describe_ended, [e for e in content["closed"] if e["state"] not in ("accepted", "ignored")]),
+        (_describe_ended, [e for e in ended if e["state"] not in ("accepted", "ignored")]),
     )
     for describe, entries in groups:
         yield from map(describe, entries[:_MAX_PER_GROUP])
@@ -97,6 +102,13 @@ def _describe_open(entry: Mapping[str, Any]) -> _Item:
             origin += f" Or by {shorten_middle(', '.join(others), _TEXT_LENGTH)}."
     rating = f"{severity['level'].upper()}{_UPDATE_LABELS.get(entry['update'], '')}: {severity['reason']}."
     return _describe(entry, format_change(entry), rating)._replace(origin=origin)
+
+
+def _describe_transient(entry: Mapping[str, Any]) -> _Item:
+    accounts = f" Other accounts: {', '.join(entry['otherAccounts'])}." if "otherAccounts" in entry else ""
+    author = f", changed by {shorten_middle(entry['author'], _LINE_LENGTH)}" if "author" in entry else ""
+    item = _describe(entry, entry["path"], f"{entry['severity'].upper()}: {entry['drift']}.{accounts}")
+    return item._replace(origin=f"Seen at {entry['seenAt']}{author}. It has ended: {entry['reason']}.")
 
 
 def _describe_accepted(entry: Mapping[str, Any]) -> _Item:

@@ -9,7 +9,7 @@ from typing import Final, Protocol
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
@@ -49,12 +49,10 @@ class DeliveryResult:
 
     Attributes:
         fingerprints: Fingerprints of the delivered updates, by finding key.
-        pending_count: Number of updates left for the next scan.
         problem: Error message, if any. Not redacted.
     """
 
     fingerprints: Mapping[str, str] = field(default_factory=dict)
-    pending_count: int = 0
     problem: str = ""
 
 
@@ -108,7 +106,6 @@ def send_updates(
     if rejections and not problem:
         problem = f"{len(rejections):,} findings were rejected; first error: {rejections[0]}"
     if problem:
-        problem = f"Delivery to {sink.name} failed ({problem}). {sink.failure_hint}"
-    return DeliveryResult(
-        fingerprints=fingerprints, pending_count=len(pending) - len(fingerprints), problem=problem
-    )
+        waiting = len(pending) - len(fingerprints)
+        problem = f"Delivery to {sink.name} failed with {waiting:,} pending ({problem}). {sink.failure_hint}"
+    return DeliveryResult(fingerprints=fingerprints, problem=problem)

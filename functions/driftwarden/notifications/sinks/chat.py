@@ -64,11 +64,6 @@ def build_request_message(request: Alert, stack: StackId) -> str:
     return build_text_message(request, note, threadId=_get_thread_id(stack))
 
 
-def build_fleet_message(alert: Alert) -> str:
-    """Convert an alert about several stacks. It starts a thread of its own."""
-    return build_text_message(alert, "Run `driftwarden status` for the rest.")
-
-
 def build_text_message(alert: Alert, note: str, **metadata: str) -> str:
     """Convert the subject and text of an alert. `note` follows a text that had to be cut."""
     title = metadata["summary"] = _escape(alert.subject)

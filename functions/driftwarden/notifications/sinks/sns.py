@@ -57,13 +57,16 @@ def publish_notification(clients: Clients, topic_arn: str, alert: Alert) -> None
     )
 
 
-def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_topic_prefix: str) -> None:
+def publish_to_owner(
+    clients: Clients, topic_arn: str, alert: Alert, owner: str, owner_topic_prefix: str
+) -> None:
     """Publish an alert to the topic of the stack's owner.
 
     Args:
         clients: Clients for the topic's account.
         topic_arn: Fallback topic, used if the owner is unknown or has no topic.
-        alert: The alert. Its `owner` attribute selects the topic.
+        alert: The alert.
+        owner: Selects the topic.
         owner_topic_prefix: Name prefix of the per-owner topics; empty if there are none.
 
     Raises:
@@ -71,8 +74,7 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_to
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
-    owner = alert.attributes.get("owner")
-    if isinstance(owner, str) and owner_topic_prefix:
+    if owner and owner_topic_prefix:
         try:
             publish_alert(clients, _build_owner_topic_arn(topic_arn, owner_topic_prefix, owner), alert)
         except PublishError as error:
@@ -179,7 +181,7 @@ def _parse_region(topic_arn: str) -> str:
     fields = topic_arn.split(":")
     if len(fields) != _ARN_FIELDS or fields[2] != "sns":
         raise ConfigurationError(
-            f"{topic_arn!r} is not the ARN of an SNS topic. Correct ALERTS_TOPIC_ARN or CHAT_TOPIC_ARN."
+            f"{topic_arn!r} is not the ARN of an SNS topic. Correct the function's settings."
         )
     return fields[3]
 

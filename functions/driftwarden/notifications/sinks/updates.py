@@ -7,14 +7,15 @@ successful ones are not repeated.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_printed_path
 from driftwarden.core.model import Severity
 from driftwarden.core.redacted import PrintedPath
-from driftwarden.findings.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.reports.document import ScanReport
 
 UpdateKind: TypeAlias = Literal["new", "changed", "accepted", "resolved"]
@@ -58,7 +59,7 @@ def iter_pending_updates(
         *(finding for finding in history.findings if not finding.is_open),
     ):
         last, fingerprint = (
-            finding.delivered.get(sink_name, ""),
+            history.sent.sinks.get(sink_name, {}).get(finding.key, ""),
             _compute_fingerprint(finding, refresh_period),
         )
         if fingerprint == last or finding.key in deferred_keys or not (finding.is_open or _is_open(last)):
@@ -83,15 +84,12 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
     """
     if not any(delivered.values()):
         return history
-    findings = []
-    for finding in history.findings:
-        new = {
-            sink_name: fingerprints[finding.key]
-            for sink_name, fingerprints in delivered.items()
-            if finding.key in fingerprints
-        }
-        findings.append(replace(finding, delivered={**finding.delivered, **new}) if new else finding)
-    return history.model_copy(update={"findings": findings})
+    keys, stored = {finding.key for finding in history.findings}, history.sent.sinks
+    sinks = {
+        name: {key: text for key, text in {**stored.get(name, {}), **new}.items() if key in keys}
+        for name, new in delivered.items()
+    }
+    return history.model_copy(update={"sent": history.sent.model_copy(update={"sinks": stored | sinks})})
 
 
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:

@@ -117,7 +117,7 @@ class AuditStore:
     def get_editors(self, plan: PlanContent) -> dict[str, str]:
         """Return who made each open edit and when, by finding id. Scanners write this, so only display it."""
         try:
-            history = load_history(self._bucket, plan.stack_id).history
+            history = load_history(self._bucket, plan.stack_id).record
         except PublishError:
             # This must not hold up a request.
             return {}
@@ -130,7 +130,7 @@ class AuditStore:
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
         """Return the findings that ended since the plan was made. Without a history, none is known."""
-        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).history)
+        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).record)
 
     def put_decision(self, decision: Decision) -> Decision:
         """Store a run's decision unless one already exists.

@@ -8,8 +8,6 @@ from urllib.parse import quote, unquote
 from driftwarden.core.model import StackId, StackRef
 
 ACCOUNTS: Final = "accounts/"
-BURSTS: Final = "bursts.json"
-"""The one object of a fleet that its scanner writes."""
 EVENTS: Final = "events/"
 FLEETS: Final = "fleets/"
 GATE_LOG: Final = f"{EVENTS}gate/"
@@ -111,7 +109,7 @@ def build_lease_key(stack: StackId) -> str:
 
 
 def build_account_key(role_arn: str) -> str:
-    """Return the key of the marker that records an alert about an inaccessible cross-account role."""
+    """Return the key of the record that says whether a cross-account role can be assumed."""
     _, _, _, _, account, role = role_arn.split(":", 5)
     return f"{ACCOUNTS}{account}/{encode_segment(role)}.json"
 

@@ -1,9 +1,10 @@
-"""Postpones scan requests through the change event queue."""
+"""Sends requests to SQS queues, and postpones scans through the change event queue."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
@@ -33,12 +34,19 @@ def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any], atte
     Raises:
         PublishError: sqs:GetQueueUrl or sqs:SendMessage failed.
     """
+    send_to_queue(
+        clients, queue, {POSTPONED_KEY: dict(request)}, timedelta(minutes=POSTPONE_MINUTES[attempt])
+    )
+
+
+def send_to_queue(clients: Clients, queue: str, body: Mapping[str, Any], delay: timedelta) -> None:
+    """Send a JSON message to the named SQS queue. Raises `PublishError` if that fails."""
     sqs = clients.retrying_client("sqs")
     try:
         sqs.send_message(
             QueueUrl=sqs.get_queue_url(QueueName=queue)["QueueUrl"],
-            MessageBody=json.dumps({POSTPONED_KEY: dict(request)}),
-            DelaySeconds=60 * POSTPONE_MINUTES[attempt],
+            MessageBody=json.dumps(body),
+            DelaySeconds=int(delay.total_seconds()),
         )
     except AWS_ERRORS as error:
         raise PublishError(

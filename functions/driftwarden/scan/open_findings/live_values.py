@@ -64,7 +64,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
         return LiveValue(path, UNKNOWN, is_changed=None)
     value = ABSENT if is_masked else values[0][1]
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
-    if MASK not in str(shown) and digest_live_value(shown) == (finding.alerted or finding).digest:
+    if MASK not in str(shown) and digest_live_value(shown) == (finding.revisions.current or finding).digest:
         return LiveValue(path, value, is_changed=False)
     # A finding leaves out the elements that other resources add, so its digest is not that of the list.
     prop = get_property(finding.type, path)

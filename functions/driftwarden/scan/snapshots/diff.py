@@ -14,7 +14,8 @@ from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import ABSENT, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
-from driftwarden.findings.model import EVENT_HISTORY_LAG, FindingHistory
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.code import CODE_HASH, verify_code

@@ -75,7 +75,7 @@ class SnapshotReader:
         def hash_secret(value: bytes) -> str | None:
             return create_hasher(data_key)(value) if (data_key := get_key()) else None
 
-        history = load_history(self.bucket, stack).history
+        history = load_history(self.bucket, stack).record
         checker = OpenFindingChecker(
             scanner, history.list_live_findings(), hash_secret, snapshot.id if snapshot else ""
         )

@@ -21,7 +21,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import ResourceState, SeverityLevel
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
-from driftwarden.findings.model import FindingHistory
+from driftwarden.findings.history import FindingHistory
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.scan.attribution.events import (
     get_resource_references,

@@ -22,8 +22,9 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import restore_findings
-from driftwarden.findings.model import FindingEnd, FindingHistory, TrackedFinding
+from driftwarden.findings.model import FindingEnd, TrackedFinding
 from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
@@ -179,7 +180,7 @@ class SnapshotStore:
         """Return None if S3 fails. The publisher reads the history again, and reports a failure."""
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         try:
-            return load_history(self.bucket, self._stack).history
+            return load_history(self.bucket, self._stack).record
         except PublishError as error:
             log.warning("Open findings were not checked: %s", error)
             return None

@@ -1,0 +1,88 @@
+"""Describes what a fleet's run could not watch, as problems and notices for its sender."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.facts import Problem
+from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.inventory import DiscoveryFailure, InventoryChanges
+from driftwarden.fleet.report import StackRow
+from driftwarden.notifications.causes import compute_id
+from driftwarden.notifications.delivery import CHAT
+from driftwarden.reports.document import Notice
+from runtime.function import redactor
+
+_UNSCANNED: Final = "unscanned"
+_STACK_SET_ADVICE: Final = (
+    " If a role is missing, check the stack sets: docs/guides/several-accounts.md#set-up-the-organization"
+)
+
+
+def track_discovery(
+    state: AlertState, changes: InventoryChanges, corruption: str, run: str, now: str
+) -> AlertState:
+    """Return the state with the gaps of a discovery, and a notice for each stack that is no longer selected.
+
+    A deleted stack gets its notice from its last scan.
+    """
+    advice = _STACK_SET_ADVICE if changes.inventory.accounts.roles else ""
+    found = [_describe_gap(gap, advice, run, now) for gap in changes.inventory.gaps if not gap.is_expected]
+    notices = [*_describe_unselected(changes.unselected)]
+    notices += [Notice(kind="corruptObject", message=corruption)] if corruption else []
+    return state.add_notices(notices).track_problems(found, lambda p: p.key not in (_UNSCANNED, CHAT), now)
+
+
+def track_unscanned(
+    state: AlertState, rows: Sequence[StackRow], excused: Collection[StackId], run: str, now: str
+) -> AlertState:
+    """Return the state with one problem for all stacks whose scan left no result, for example after a crash.
+
+    A scan that failed is a finding of its stack. The `excused` stacks wait for the next run, or are unlisted.
+    """
+    has_result = (row for row in rows if not (row.updated_at and row.resources is None))
+    missed = [
+        row for row in has_result if row.problem and not row.destroyed_at and row.stack_id not in excused
+    ]
+    found = [
+        Problem(
+            key=_UNSCANNED,
+            kind="fleet",
+            severity=SeverityLevel.HIGH,
+            summary="watched stacks were not scanned",
+            message=f"{len(missed):,} in all, such as {row.stack_id.description}. {row.problem} "
+            "The logs of the fleet's scanner and state machine have the cause.",
+            is_lost_watch=True,
+            since=now,
+            run=run,
+        )
+        for row in missed[:1]
+    ]
+    return state.track_problems(found, lambda problem: problem.key == _UNSCANNED, now)
+
+
+def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Problem:
+    lost = f" Stacks that are no longer scanned: {gap.stacks:,}." if gap.stacks else ""
+    return Problem(
+        key=compute_id(gap.source),
+        kind="fleet",
+        severity=SeverityLevel.HIGH if gap.stacks else SeverityLevel.MEDIUM,
+        summary="watched stacks can no longer be listed" if gap.stacks else "a location cannot be read",
+        message=_redact(f"{gap.source}: {gap.reason}{lost}{advice}"),
+        is_lost_watch=bool(gap.stacks),
+        since=now,
+        run=run,
+    )
+
+
+def _describe_unselected(stacks: Sequence[StackId]) -> Iterator[Notice]:
+    for stack in stacks:
+        message = f"{stack.description} is no longer watched, because the fleet no longer selects it."
+        yield Notice(kind="coverageLost", message=_redact(message))
+
+
+def _redact(text: str) -> str:
+    return redactor.sanitize_text(to_json_value(text))

@@ -1,0 +1,100 @@
+"""The stored objects from which alerts are sent, and the problems that they hold."""
+
+from collections.abc import Callable, Iterable
+from typing import Literal, Self
+
+from pydantic import Field
+
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.versioned import ExtensibleModel, VersionedModel
+from driftwarden.findings.sent import SentRecord
+from driftwarden.reports.document import Notice
+
+
+class Problem(ExtensibleModel):
+    """A fault of Driftwarden's own work that lasts until someone fixes it, such as a denied region.
+
+    Attributes:
+        key: Identifies the problem within its record.
+        kind: The `kind` of an alert about it.
+        summary: What is wrong, in a few words. Problems with the same summary share a heading.
+        message: The place, the cause and the remedy. It is redacted.
+        is_lost_watch: Stacks that were watched are no longer scanned.
+        runs: Number of consecutive runs that found it, of which `run` was the last.
+        revision: Increases when it returns, and when its severity rises.
+    """
+
+    key_fields = ("key",)
+
+    key: str
+    kind: Literal["fleet", "account", "undelivered"]
+    severity: SeverityLevel
+    summary: str
+    message: str
+    is_lost_watch: bool = False
+    since: Timestamp
+    ended_at: Timestamp | Literal[""] = ""
+    runs: int = 1
+    run: str = ""
+    revision: int = 1
+
+
+class FactRecord(VersionedModel):
+    """The problems and notices of a stack, fleet, account or rule file, and what was sent about them.
+
+    Attributes:
+        problems: The open problems, and the ended ones until their end is sent.
+        pending_notices: Notices that have not been sent yet.
+    """
+
+    problems: list[Problem] = Field(default=[])
+    pending_notices: list[Notice] = Field(default=[])
+    sent: SentRecord = SentRecord()
+
+    def is_valid_for(self, empty: Self) -> bool:
+        """Return whether a stored record can be the one whose empty form is given."""
+        return True
+
+    def add_notices(self, notices: Iterable[Notice]) -> Self:
+        """Return the record with more pending notices, without duplicates."""
+        pending = list(dict.fromkeys((*self.pending_notices, *notices)))
+        return self.model_copy(update={"pending_notices": pending})
+
+    def track_problems(
+        self, found: Iterable[Problem], was_checked: Callable[[Problem], bool], now: str
+    ) -> Self:
+        """Return the record with the result of a check.
+
+        Args:
+            found: The problems that the check found, as new ones.
+            was_checked: Selects the stored problems that have ended unless they were found.
+            now: Current time (ISO 8601).
+        """
+        stored = {problem.key: problem for problem in self.problems}
+        ended = {
+            key: problem.model_copy(update={"ended_at": now})
+            for key, problem in stored.items()
+            if not problem.ended_at and was_checked(problem)
+        }
+        current = {problem.key: _continue_problem(stored.get(problem.key), problem) for problem in found}
+        return self.model_copy(update={"problems": list((stored | ended | current).values())})
+
+
+class AccountRecord(FactRecord):
+    """The record that the listed stacks of one role share, so that its failure is one problem."""
+
+    schema_version: Literal[1] = 1
+
+
+def _continue_problem(previous: Problem | None, found: Problem) -> Problem:
+    if previous is None:
+        return found
+    if previous.ended_at:
+        return found.model_copy(update={"revision": previous.revision + 1})
+    # A step that is retried belongs to the same run.
+    runs = previous.runs + (found.run != previous.run) if previous.is_lost_watch else 1
+    revision = previous.revision + (found.severity.rank < previous.severity.rank)
+    return found.model_copy(
+        update={"since": previous.since, "runs": max(runs, found.runs), "revision": revision}
+    )

@@ -1,0 +1,99 @@
+"""Numbers the confirmed changes of a finding, so that a sender can tell which ones it has not sent.
+
+A difference that only a running deployment shows can be a step of that deployment. It stays pending, and gets
+a number only if it lasts.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.model import ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.reports.document import ScanReport
+
+MAX_DEFERRAL: Final = timedelta(hours=1)
+"""Limits how long a deployment of this or another stack, or a stale lock, can delay an alert."""
+
+
+def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFinding:
+    """Return a finding that the scan reported, with a new revision if it opened, changed or got worse."""
+    current = finding.revisions.current
+    is_known = current and current.digest == finding.digest and current.level.is_at_least(finding.level)
+    if is_known or not finding.is_drift:
+        return _set_pending(finding, "")
+    if _may_be_deployment_step(finding, document) or (finding.awaits_deployment and not current):
+        return _set_pending(finding, finding.revisions.pending_since or document.finished_at)
+    return add_value(finding, finding)
+
+
+def confirm_end(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
+    """Return a closed finding with a revision for its end, and with whether this scan confirms that end."""
+    document = evidence.document
+    is_unchecked = not evidence.confirms_end(finding)
+    was_exposed = finding.revisions.pending_since and finding.level is SeverityLevel.CRITICAL
+    if was_exposed and finding.state is FindingState.RESOLVED:
+        # It waited for another stack, which has not declared the value.
+        finding = add_value(finding, finding)
+    if finding.revisions.current is None:
+        finding = _set_pending(finding, "")
+    elif _may_be_deployment_step(finding, document):
+        finding = _set_pending(finding, finding.revisions.pending_since or document.finished_at)
+    else:
+        finding = add_end(finding)
+    return replace(finding, revisions=replace(finding.revisions, is_end_unchecked=is_unchecked))
+
+
+def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
+    """Return a finding with a revision for the value and rating of `seen`."""
+    revisions = finding.revisions
+    value = ConfirmedValue(
+        revision=revisions.number + 1,
+        level=seen.level,
+        digest=seen.digest,
+        rule=seen.rule,
+        reason=seen.reason,
+        seen_at=seen.last_seen,
+    )
+    values = (*(old for old in revisions.values if old.level.rank < value.level.rank), value)
+    return replace(
+        finding, revisions=replace(revisions, number=value.revision, values=values, pending_since="")
+    )
+
+
+def add_end(finding: TrackedFinding) -> TrackedFinding:
+    """Return a finding with a revision for its end. The same value is then news if it returns."""
+    revisions = finding.revisions
+    update = replace(revisions, number=revisions.number + 1, pending_since="", is_end_unchecked=False)
+    return replace(finding, revisions=update)
+
+
+def restate_value(finding: TrackedFinding, seen_at: str = "") -> TrackedFinding:
+    """Give the current revision the finding's digest and level, because nothing happened in AWS."""
+    revisions = finding.revisions
+    if (current := revisions.current) is None:
+        return finding
+    value = replace(current, digest=finding.digest, level=finding.level, seen_at=seen_at or current.seen_at)
+    return replace(finding, revisions=replace(revisions, values=(*revisions.values[:-1], value)))
+
+
+def discard_values(finding: TrackedFinding) -> TrackedFinding:
+    """Return a finding whose end is no news, for example because only a setting changed."""
+    return replace(finding, revisions=replace(finding.revisions, values=(), pending_since=""))
+
+
+def _may_be_deployment_step(finding: TrackedFinding, document: ScanReport) -> bool:
+    now = document.finished_at
+    return (
+        bool(document.during_deployment)
+        and finding.level is not SeverityLevel.CRITICAL
+        and not has_elapsed(finding.revisions.pending_since or now, now, MAX_DEFERRAL)
+    )
+
+
+def _set_pending(finding: TrackedFinding, since: str) -> TrackedFinding:
+    return replace(finding, revisions=replace(finding.revisions, pending_since=since))

@@ -1,0 +1,70 @@
+"""What subscribers and sinks have received. Only `notifications` writes it, and no finding depends on it."""
+
+from dataclasses import dataclass, field
+from typing import Annotated, Any, ClassVar, Literal
+
+from pydantic import Field
+
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.versioned import ExtensibleModel
+from driftwarden.reports.records import Record
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SentAlert:
+    """The last alert about a finding, problem or notice.
+
+    Attributes:
+        revision: The revision that it described.
+        level: The severity; None if it said that the finding or problem has ended.
+        digest: See `TrackedFinding`, also for `flapping_since`.
+        grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
+    """
+
+    revision: int
+    at: Timestamp
+    level: SeverityLevel | None = None
+    digest: str = ""
+    flapping_since: Timestamp | Literal[""] = ""
+    grouping: str = ""
+    key_fields: ClassVar[tuple[str, ...]] = ()
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+
+class ReminderCounts(ExtensibleModel):
+    """What an owner's next weekly reminder only counts: deleted stacks, and ended metadata findings."""
+
+    since: Timestamp
+    deleted: int = 0
+    ended: int = 0
+
+
+class SentRecord(ExtensibleModel):
+    """The alerts about the facts of one stored object.
+
+    The fields from `reminders` on concern all stacks of a fleet, so its stacks leave them empty.
+
+    Attributes:
+        alerts: The last alert on the owner's or the shared topic, by the id of its subject.
+        urgent: The same for the urgent topic.
+        sinks: Fingerprint of the last delivered update, by sink name and finding key.
+        reminders: The time of the last reminder, by owner and by reminder interval in seconds.
+        counts: By owner.
+        recent_causes: When each cause was last sent, for a few minutes.
+        metadata_causes: When each metadata-only cause that an owner knows was last seen.
+        notice_times: When the messages of the last hour with notices about no stack were sent.
+        chat_retries: Chat messages that could not be published, oldest first.
+        claimed_at: When a sender began to deliver. Other senders then leave the record to it.
+    """
+
+    alerts: dict[str, Annotated[SentAlert, Record()]] = Field(default={})
+    urgent: dict[str, Annotated[SentAlert, Record()]] = Field(default={})
+    sinks: dict[str, dict[str, str]] = Field(default={})
+    reminders: dict[str, dict[Annotated[str, Field(pattern=r"^\d{1,12}$")], Timestamp]] = Field(default={})
+    counts: dict[str, ReminderCounts] = Field(default={})
+    recent_causes: dict[str, Timestamp] = Field(default={})
+    metadata_causes: dict[str, Timestamp] = Field(default={})
+    notice_times: list[Timestamp] = Field(default=[])
+    chat_retries: list[str] = Field(default=[])
+    claimed_at: Timestamp | Literal[""] = ""

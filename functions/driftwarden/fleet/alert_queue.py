@@ -1,0 +1,27 @@
+"""The queue through which a scan outside a run asks its fleet to deliver what it found."""
+
+from datetime import timedelta
+
+from pydantic import Field
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.json_model import LenientModel
+from driftwarden.scan.change_events.queue import send_to_queue
+
+
+class AlertRequest(LenientModel):
+    """Asks for a delivery. It names where to look, and has nothing that an alert shows.
+
+    Attributes:
+        stacks: As `build_stack_path` formats them. The stacks that already wait are considered too.
+        has_rule_changes: The record of a rule file has notices.
+    """
+
+    fleet: str
+    stacks: list[str] = Field(default=[])
+    has_rule_changes: bool = False
+
+
+def queue_alerts(clients: Clients, queue: str, request: AlertRequest, delay: timedelta = timedelta()) -> None:
+    """Send a request to the named queue. Raises `PublishError` if that fails."""
+    send_to_queue(clients, queue, request.model_dump(by_alias=True), delay)

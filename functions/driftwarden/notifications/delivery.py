@@ -1,0 +1,277 @@
+"""Publishes and records the messages that are due. `deliver` is the only place that sends an alert."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from typing import Final, Generic, TypeVar
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DriftwardenError, NoSubscriber, PublishError, summarize_error
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.facts import FactRecord, Problem
+from driftwarden.findings.store import StoredRecord
+from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.policy import Decision, Situation, decide
+from driftwarden.notifications.recording import record_messages, record_updates
+from driftwarden.notifications.sources import AlertSources
+from driftwarden.notifications.updates import list_updates
+
+CLAIM_TIMEOUT: Final = timedelta(minutes=5)
+"""After this time, another sender takes over, because the first one may have crashed."""
+_MAX_CHAT_RETRIES: Final = 20
+_MAX_WORKERS: Final = 16
+CHAT: Final = "chat"
+"""The key of the problem that chat messages cannot be published."""
+
+R = TypeVar("R", bound=FactRecord)
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Topics:
+    """The ARNs of a deployment's topics. `owner_prefix` starts the names of the owners' topics, if any."""
+
+    clients: Clients
+    shared: str
+    owner_prefix: str = ""
+    chat: str | None = None
+    urgent: str | None = None
+
+    @property
+    def routes(self) -> set[Route]:
+        """The routes that have a topic."""
+        topics = {Route.TOPIC: self.shared, Route.CHAT: self.chat, Route.URGENT: self.urgent}
+        return {route for route, topic in topics.items() if topic}
+
+
+@dataclass(slots=True, kw_only=True)
+class DeliveryOutcome(Generic[R]):
+    """What a delivery did. What was not sent or not recorded stays due.
+
+    Attributes:
+        scope: The record of the fleet, listed stack, account or rule file afterwards.
+        sent: The messages that subscribers received.
+        held: The updates that wait.
+        unsent: The stacks that have an update that could not be sent or recorded.
+        errors: Redacted messages.
+        failures: Those `errors` that no other alert or alarm reports.
+        has_failed: A message could not be published to an owner's, the shared or the urgent topic.
+        lacks_subscriber: A topic has no confirmed subscriber.
+    """
+
+    scope: StoredRecord[R]
+    sent: list[Message] = field(default_factory=list)
+    held: list[Update] = field(default_factory=list)
+    unsent: set[StackId] = field(default_factory=set)
+    errors: list[str] = field(default_factory=list)
+    failures: list[str] = field(default_factory=list)
+    has_failed: bool = False
+    lacks_subscriber: bool = False
+
+
+def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False) -> StoredRecord[R] | None:
+    """Become the only sender for a record until `deliver` ends, or return None if another sender is.
+
+    If S3 fails, the record is returned without a claim, because a duplicate alert is better than none.
+    """
+    is_claimed = False
+
+    def claim(record: R) -> R:
+        nonlocal is_claimed
+        since = record.sent.claimed_at
+        # A concurrent sender may have written a slightly later time.
+        is_claimed = takes_over or not since or has_elapsed(min(since, now), max(since, now), CLAIM_TIMEOUT)
+        sent = record.sent.model_copy(update={"claimed_at": now})
+        return record.model_copy(update={"sent": sent}) if is_claimed else record
+
+    try:
+        stored = stored.update(claim) if stored.is_saved else stored
+    except PublishError as error:
+        log.warning("%s", error)
+        return stored
+    return stored if is_claimed or not stored.is_saved else None
+
+
+def deliver_shared(
+    stored: StoredRecord[R], situation: Situation, topics: Topics, sources: AlertSources
+) -> DeliveryOutcome[R]:
+    """Deliver what is due in the record of a rule file or an account, which many senders share."""
+    record, now = stored.record, situation.now
+    decision = decide(list_updates(record, now), record.sent, situation)
+    is_due = decision.messages or decision.silent or record.sent.chat_retries
+    if not is_due or not (claimed := claim_record(stored, now)):
+        return DeliveryOutcome(scope=stored)
+    return deliver(claimed, list_updates(claimed.record, now), situation, topics, sources)
+
+
+def deliver(
+    scope: StoredRecord[R],
+    updates: Iterable[Update],
+    situation: Situation,
+    topics: Topics,
+    sources: AlertSources,
+) -> DeliveryOutcome[R]:
+    """Decide what is due, publish it on each route and record it. One failure does not stop the rest.
+
+    Args:
+        scope: The record of the fleet, listed stack, account or rule file. Its claim is released.
+        updates: Its own updates, and those of a fleet's stacks.
+        situation: See `decide`. `topics` and `scope` supply its `routes` and `is_saved`.
+        topics: The destinations.
+        sources: Loads what the messages are about.
+    """
+    # A fleet that cannot store its own record still has the stored histories.
+    is_saved = scope.is_saved or bool(situation.fleet)
+    decision = decide(updates, scope.record.sent, replace(situation, routes=topics.routes, is_saved=is_saved))
+    delivery = _Delivery(DeliveryOutcome(scope=scope, held=decision.held), topics, sources, situation.now)
+    delivery.publish(decision.messages)
+    delivery.record(decision)
+    return delivery.outcome
+
+
+class _Delivery(Generic[R]):
+    """The state of one call of `deliver`."""
+
+    def __init__(self, outcome: DeliveryOutcome[R], topics: Topics, sources: AlertSources, now: str) -> None:
+        self.outcome = outcome
+        self._topics, self._sources, self._now = topics, sources, now
+        self._in_chat: set[int] = set()
+        self._chat_failures: list[tuple[Message | None, str]] = []
+        self._chat_error: str | None = None
+
+    def publish(self, messages: Sequence[Message]) -> None:
+        for text in self.outcome.scope.record.sent.chat_retries if self._topics.chat else ():
+            self._post_to_chat(None, text)
+        for message in messages:
+            with self._collect_errors():
+                self._publish(message)
+        self.outcome.has_failed = bool(self.outcome.failures)
+
+    def _publish(self, message: Message) -> None:
+        # Imported lazily: most scans send no alert.
+        from driftwarden.notifications.alert.render import render_alert, render_chat_message
+        from driftwarden.notifications.sinks.sns import publish_notification, publish_to_owner
+
+        topics, alert = self._topics, render_alert(message, self.outcome.scope.record, self._sources)
+        if message.route is Route.CHAT:
+            self._post_to_chat(message, render_chat_message(alert))
+            return
+        if message.route is Route.URGENT:
+            publish_notification(topics.clients, topics.urgent or "", alert)
+        else:
+            try:
+                publish_to_owner(topics.clients, topics.shared, alert, message.owner, topics.owner_prefix)
+            except NoSubscriber:
+                # Otherwise every delivery would repeat the alert in chat.
+                if not self._in_chat or not self._in_chat.issuperset(map(id, message.updates)):
+                    raise
+        self.outcome.sent.append(message)
+
+    def _post_to_chat(self, message: Message | None, text: str) -> None:
+        from driftwarden.notifications.sinks.sns import publish_to_chat
+
+        with self._collect_errors(is_reported=True) as failures:
+            if publish_to_chat(self._topics.clients, self._topics.chat or "", text) and message:
+                self._in_chat.update((id(message), *map(id, message.updates)))
+        if failures:
+            self._chat_failures.append((message, text))
+        self._chat_error = self.outcome.errors[-1] if failures else self._chat_error or ""
+
+    def record(self, decision: Decision) -> None:
+        sent: list[tuple[Update, str]] = [(u, message.grouping) for message in self.outcome.sent for u in message.updates]
+        sent += ((update, update.status.grouping) for update in decision.silent)
+        delivered = {id(update) for update, _ in sent}
+        failed = [
+            u
+            for m in decision.messages
+            if m.route is not Route.CHAT
+            for u in m.updates
+            if id(u) not in delivered
+        ]
+        self.outcome.unsent.update(update.stack for update in failed if update.stack)
+        own = self._sources.stack
+        unsent = group_by((*failed, *decision.held), lambda update: update.stack or own)
+        news = group_by(
+            (pair for pair in sent if pair[0].change != "open"), lambda pair: pair[0].stack or own
+        )
+        # Chat gets a message again anyway if its updates stay due.
+        retries = [
+            text
+            for message, text in self._chat_failures
+            if not (message and message.updates) or not delivered.isdisjoint(map(id, message.updates))
+        ]
+
+        def record_stack(stack: StackId) -> None:
+            with self._collect_errors() as failures:
+                stored = self._sources.load_history(stack)
+                stored.update(lambda history: _record(history, news[stack], unsent.get(stack, ())))
+            self.outcome.unsent.update([stack] if failures else ())
+
+        with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+            list(pool.map(record_stack, [stack for stack in news if stack and stack != own]))
+        self._record_scope(news.get(own, []), unsent.get(own, []), decision.silent, retries)
+
+    def _record_scope(
+        self,
+        sent: Sequence[tuple[Update, str]],
+        unsent: Sequence[Update],
+        silent: Sequence[Update],
+        retries: Sequence[str],
+    ) -> None:
+        outcome, now = self.outcome, self._now
+
+        def update(record: R) -> R:
+            record = _record(record, sent, unsent)
+            fields = {"claimed_at": "", "chat_retries": retries[-_MAX_CHAT_RETRIES:]}
+            after = record_messages(record.sent, outcome.sent, silent, now).model_copy(update=fields)
+            record = record.model_copy(update={"sent": after})
+            if self._chat_error is None:
+                return record
+            found = [build_delivery_problem(CHAT, self._chat_error, now)] if self._chat_error else []
+            return record.track_problems(found, lambda problem: problem.key == CHAT, now)
+
+        has_changed = outcome.sent or silent or self._chat_error is not None
+        if outcome.scope.is_saved and (has_changed or outcome.scope.record.sent.claimed_at):
+            with self._collect_errors():
+                outcome.scope = outcome.scope.update(update)
+
+    @contextmanager
+    def _collect_errors(self, *, is_reported: bool = False) -> Iterator[list[Exception]]:
+        """Leave the block on any error, so that one stack's data cannot stop the other stacks' alerts."""
+        failures: list[Exception] = []
+        try:
+            yield failures
+        except Exception as error:
+            failures.append(error)
+            self.outcome.lacks_subscriber |= isinstance(error, NoSubscriber)
+            self.outcome.errors.append(text := self._sources.redactor.sanitize_text(summarize_error(error)))
+            self.outcome.failures += [] if is_reported or isinstance(error, NoSubscriber) else [text]
+            log.error("%s", text, exc_info=not isinstance(error, DriftwardenError))  # noqa: TRY400
+
+
+def build_delivery_problem(name: str, error: str, now: str) -> Problem:
+    """Return the problem that chat or a sink rejects what it is sent. `error` must be redacted."""
+    return Problem(
+        key=name,
+        kind="undelivered",
+        severity=SeverityLevel.MEDIUM,
+        summary=f"delivery to {name} failed",
+        message=f"{error} Reports and other alerts are not affected, and delivery is retried.",
+        since=now,
+    )
+
+
+def _record(record: R, sent: Sequence[tuple[Update, str]], unsent: Sequence[Update]) -> R:
+    """Record what was sent, except for a later revision of a finding whose earlier value is still due."""
+    blocked = {(update.route, update.id) for update in unsent if update.change == "transient"}
+    allowed = [pair for pair in sent if (pair[0].route, pair[0].id) not in blocked]
+    return record_updates(record, allowed, {update.id for update in unsent})

@@ -1,0 +1,247 @@
+"""Decides which messages are due. `decide` is the only place that does, and it does no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from typing import Final, TypeAlias
+
+from driftwarden.core.errors import RoleNotAssumed
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.rule_file import REMINDER_INTERVALS
+from driftwarden.findings.sent import SentRecord
+from driftwarden.notifications.causes import Hold, Route, Update, compute_id
+from driftwarden.notifications.grouping import Message, group_updates
+from driftwarden.notifications.updates import WEEKLY
+
+DAY: Final = timedelta(days=1)
+WEEK: Final = timedelta(days=7)
+CAUSE_INTERVAL: Final = timedelta(minutes=5)
+"""Between runs, a fleet sends at most one message per cause in this time."""
+NOTICE_WINDOW: Final = timedelta(hours=1)
+_NOTICE_MESSAGES: Final = 10
+"""Messages about one rule file within `NOTICE_WINDOW`."""
+_WAITS: Final = (Hold.DEPLOY, Hold.OTHER_DEPLOY, Hold.FLAPPING)
+
+OpenItem: TypeAlias = tuple[str, str, str]
+"""The owner, the `Update.period` and the time of the last alert of something that is still open."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Situation:
+    """What `decide` needs besides the updates. A listed stack is a fleet of one, without a name.
+
+    Attributes:
+        now: Current time (ISO 8601).
+        is_run: All stacks were considered. False after an event, which concerns only some.
+        routes: The routes that exist.
+        reminders: The intervals of the rule file. Zero alerts on every scan, also during a deployment.
+        interval_minutes: The longest time between two runs.
+        initial_stacks: The stacks whose first findings belong in an inventory, with their owners.
+        short_lived: The deleted stacks that appeared after the first run, and lived under a week.
+        open_metadata: The owner and topic of each open metadata finding that is not among the updates.
+        has_account_record: A role that cannot be assumed is a problem there, and not in each stack.
+        is_saved: False if the facts could not be stored.
+    """
+
+    now: str
+    fleet: str = ""
+    is_run: bool = True
+    routes: Collection[Route] = (Route.TOPIC,)
+    reminders: Mapping[SeverityLevel, timedelta] = field(default_factory=dict)
+    interval_minutes: int = 60
+    initial_stacks: Mapping[StackId, str] = field(default_factory=dict)
+    short_lived: Collection[StackId] = ()
+    open_metadata: Collection[tuple[str, str]] = ()
+    has_account_record: bool = False
+    is_saved: bool = True
+
+    def get_interval(self, period: str) -> timedelta:
+        """Return the time between the reminders of an `Update.period`."""
+        if period not in set(SeverityLevel):
+            return WEEK
+        return self.reminders.get(SeverityLevel(period), REMINDER_INTERVALS[SeverityLevel(period)])
+
+    def alerts_every_scan(self, update: Update) -> bool:
+        """Return whether the rule file sets `every-scan` for an update's severity."""
+        return not self.get_interval(update.cause.level.value)
+
+
+@dataclass(frozen=True, slots=True)
+class Decision:
+    """What to do with each update that is not merely open.
+
+    Attributes:
+        messages: To publish, in this order.
+        silent: To record without a message. Each `status.grouping` says why.
+        held: To leave due, each with its `hold`.
+    """
+
+    messages: list[Message]
+    silent: list[Update]
+    held: list[Update]
+
+
+def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) -> Decision:
+    """Return the messages that are due.
+
+    Args:
+        updates: From `list_updates`, for the record that has `sent` and for any number of its stacks.
+        sent: What was sent for the whole fleet, listed stack, account or rule file.
+        situation: The time and the settings.
+    """
+    is_open = group_by((u for u in updates if u.route in situation.routes), lambda u: u.change == "open")
+    news, still_open = is_open.get(False, []), is_open.get(True, [])
+    rules = _Rules(sent, situation, news, still_open)
+    due, silent, held = list[Update](), list[Update](), list[Update]()
+    for update in news:
+        if grouping := rules.find_silence(update):
+            # The account's problem has its own reminders and its own end.
+            level = None if grouping == "account" else update.status.level
+            silent.append(replace(update, status=replace(update.status, level=level, grouping=grouping)))
+        elif hold := rules.find_hold(update):
+            held.append(replace(update, hold=hold))
+        else:
+            due.append(update)
+    # Only `every-scan` sends a finding that is listed both as held and as open.
+    released = {(update.stack, update.id) for update in due if update.hold}
+    still_open = [u for u in still_open if (u.stack, u.id) not in released]
+    reminders = list(_build_reminders(still_open, sent, situation))
+    return Decision(list(_build_messages(due, reminders, situation)), silent, held)
+
+
+def find_due_reminders(
+    items: Iterable[OpenItem], sent: SentRecord, situation: Situation
+) -> dict[str, timedelta]:
+    """Return the longest due reminder interval of each owner. By default, an owner gets at most one a day."""
+    # Runs do not start at exact times.
+    tolerance, now = timedelta(minutes=min(situation.interval_minutes, 24 * 60) / 2), situation.now
+    counts = ((owner, WEEKLY, counted.since) for owner, counted in sent.counts.items())
+    due: dict[str, timedelta] = {}
+    for owner, period, alerted_at in {*items, *counts}:
+        interval, times = situation.get_interval(period), sent.reminders.get(owner, {})
+        is_free = all(
+            has_elapsed(
+                at,
+                now,
+                (interval if int(covered) >= interval.total_seconds() else min(interval, DAY)) - tolerance,
+            )
+            for covered, at in times.items()
+            if interval > tolerance
+        )
+        is_allowed = situation.is_run or not (interval or situation.fleet)
+        if is_allowed and is_free and has_elapsed(alerted_at, now, interval):
+            due[owner] = max(interval, due.get(owner, interval))
+    return due
+
+
+class _Rules:
+    """The reasons not to send an update."""
+
+    def __init__(
+        self, sent: SentRecord, situation: Situation, news: Sequence[Update], still_open: Sequence[Update]
+    ) -> None:
+        self._sent, self._situation = sent, situation
+        self._is_between_runs = bool(situation.fleet) and not situation.is_run
+        live = (u for u in (*news, *still_open) if u.cause.is_metadata and u.cause.kind == "drift")
+        self._open_metadata = {*situation.open_metadata, *((u.owner, u.cause.topic) for u in live)}
+        deleted = {u.stack for u in news if u.cause.kind == "destroyed" and u.stack in situation.short_lived}
+        self._counted = deleted - {
+            u.stack for u in news if u.cause.kind != "destroyed" and u.cause.level is not SeverityLevel.LOW
+        }
+        recent = [at for at in sent.notice_times if not has_elapsed(at, situation.now, NOTICE_WINDOW)]
+        self._has_too_many = len(recent) >= _NOTICE_MESSAGES
+
+    def find_silence(self, update: Update) -> str:
+        """Return what stands in for an update's own message: another alert, a reminder or a count."""
+        cause = update.cause
+        if update.is_covered:
+            return "cause"
+        if update.stack in self._counted:
+            return "deleted"
+        if self._situation.has_account_record and cause.rule == RoleNotAssumed.__name__:
+            return "account"
+        if not self._is_known_metadata(update) or update.hold or self._situation.alerts_every_scan(update):
+            return ""
+        is_spread = update.change == "new" and update.stack not in self._situation.initial_stacks
+        is_partial_end = cause.kind == "ended" and (update.owner, cause.topic) in self._open_metadata
+        return "reminder" if is_spread or is_partial_end else ""
+
+    def find_hold(self, update: Update) -> Hold | None:
+        """Return why an update must wait."""
+        situation = self._situation
+        if update.hold and not (update.hold in _WAITS and situation.alerts_every_scan(update)):
+            return update.hold
+        if update.change == "ended" and not situation.is_saved:
+            # The stored record still has it as open and sent, so its return would not alert.
+            return Hold.UNSAVED
+        if update.change == "notice" and update.stack is None and self._has_too_many:
+            return Hold.TOO_MANY
+        if not self._is_between_runs:
+            return None
+        is_end_of_metadata = update.cause.kind == "ended" and self._is_known_metadata(update)
+        if update.is_initial or is_end_of_metadata or update.cause.kind == "destroyed":
+            return Hold.NEXT_RUN
+        last_sent = self._sent.recent_causes.get(compute_id(*update.cause))
+        is_recent = last_sent and not has_elapsed(last_sent, situation.now, CAUSE_INTERVAL)
+        return Hold.SAME_CAUSE if is_recent else None
+
+    def _is_known_metadata(self, update: Update) -> bool:
+        key = compute_id(update.owner, update.cause.topic)
+        return update.cause.is_metadata and key in self._sent.metadata_causes
+
+
+def _build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Situation) -> Iterator[Message]:
+    def get_period(update: Update) -> str:
+        is_every_scan = situation.alerts_every_scan(update) and update.status.grouping != "inventory"
+        return update.cause.level.value if is_every_scan else update.period
+
+    by_owner = group_by(updates, lambda update: update.owner)
+    items = ((update.owner, get_period(update), update.status.at) for update in updates)
+    for owner, interval in sorted(find_due_reminders(items, sent, situation).items()):
+        covered = [u for u in by_owner.get(owner, ()) if situation.get_interval(get_period(u)) <= interval]
+        counts = sent.counts.get(owner) if interval >= WEEK else None
+        yield Message(Route.TOPIC, owner, "reminder", covered, interval, counts)
+
+
+def _build_messages(
+    due: Sequence[Update], reminders: Sequence[Message], situation: Situation
+) -> Iterator[Message]:
+    """Yield the messages of each route. Those of all owners share the urgent topic and chat."""
+    by_route = group_by(due, lambda update: update.route)
+    yield from _group_news(Route.URGENT, "", by_route.get(Route.URGENT, []), situation)
+    news = by_route.get(Route.TOPIC, [])
+    for route in (route for route in (Route.CHAT, Route.TOPIC) if route in situation.routes):
+        if not situation.fleet and reminders and reminders[0].updates:
+            yield from _join_reminder(route, news, reminders[0])
+            continue
+        for owner, own in group_by(news, lambda u: u.owner if route is Route.TOPIC else "").items():  # noqa: B023
+            yield from _group_news(route, owner, own, situation)
+        yield from (replace(reminder, route=route) for reminder in reminders)
+
+
+def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> Iterator[Message]:
+    """A listed stack has one alert for what is new and what is still open."""
+    for message in group_updates(route, reminder.owner, (*news, *reminder.updates)):
+        has_reminder = any(update.change == "open" for update in message.updates)
+        yield (
+            replace(message, interval=reminder.interval, counts=reminder.counts) if has_reminder else message
+        )
+
+
+def _group_news(route: Route, owner: str, updates: list[Update], situation: Situation) -> Iterator[Message]:
+    initial = situation.initial_stacks
+    is_inventory = group_by(
+        updates,
+        lambda u: (
+            u.stack in initial and (u.is_initial or u.change == "notice") and u.cause.kind != "destroyed"
+        ),
+    )
+    yield from group_updates(route, owner, is_inventory.get(False, ()))
+    if found := is_inventory.get(True):
+        stacks = [stack for stack, own in initial.items() if route is not Route.TOPIC or own == owner]
+        watched = len(stacks), len({stack.account for stack in stacks})
+        yield Message(route, owner, "inventory", found, watched=watched)

@@ -1,0 +1,88 @@
+"""Puts the decisions of the alert policy into words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.notifications.causes import Hold, Route, Update
+from driftwarden.notifications.policy import DAY, WEEK, Situation, decide
+from driftwarden.notifications.updates import list_updates
+
+_NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
+_GROUPINGS: Final = {
+    "": "Alerted at {}.",
+    "inventory": "Alerted at {}, in the fleet's inventory.",
+    "reminder": "It had no alert of its own at {}, because the same metadata change was already known.",
+    "account": "The alert about its account covers it, as of {}.",
+}
+
+
+def explain_alerts(
+    history: FindingHistory, sent: SentRecord, situation: Situation, *, has_failed: bool = False
+) -> list[tuple[TrackedFinding, str]]:
+    """Return the open, suppressed and recently ended findings, each with why it did or did not alert.
+
+    Args:
+        history: The stack's finding history.
+        sent: What its fleet has sent, or the stack itself if it is listed.
+        situation: What the sender would get now.
+        has_failed: The last delivery could not send the stack's alerts.
+    """
+    updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
+    holds = {update.id: update.hold for update in decide(updates, sent, situation).held}
+    waiting = {
+        u.id: _explain_due(holds.get(u.id), situation, has_failed) for u in updates if u.change != "open"
+    }
+    reminded = {
+        update.id: _explain_reminder(update, situation) for update in updates if update.change == "open"
+    }
+    reasons: dict[str, tuple[TrackedFinding, str]] = {}
+    for finding in (*history.open_findings, *history.suppressed, *history.findings):
+        key = finding.revisions.id
+        sentences = (
+            *_explain_state(finding, history.sent.alerts.get(key)),
+            waiting.get(key) or reminded.get(key),
+        )
+        reasons.setdefault(finding.key, (finding, " ".join(filter(None, sentences))))
+    return list(reasons.values())
+
+
+def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[str]:
+    if finding.suppression:
+        yield f"Suppressed: {finding.end_reason}."
+        return
+    if not finding.is_drift or not (finding.is_open or finding.end_reason):
+        yield _NOT_DRIFT
+        return
+    if not finding.is_open:
+        yield f"Ended at {finding.since}: {finding.end_reason}."
+    if finding.state is FindingState.UNKNOWN:
+        yield "The last scan could not check it."
+    if sent and (sent.level or sent.grouping in ("reminder", "account")):
+        yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(sent.at)
+    elif sent and not finding.is_open and sent.at >= finding.since:
+        yield f"That was announced at {sent.at}."
+    elif not (finding.is_open or finding.revisions.values):
+        yield "It needed no alert, for example because only a running deploy showed it."
+
+
+def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> str:
+    when = f"the next run of fleet {situation.fleet}" if situation.fleet else "the next scan"
+    if hold:
+        return f"The alert is held, because {hold}."
+    if has_failed:
+        return f"The alert was not delivered: publishing failed, or the topic has no confirmed subscriber. It is retried by {when}."
+    return f"The alert is due, and is sent by {when} at the latest."
+
+
+def _explain_reminder(update: Update, situation: Situation) -> str:
+    interval = situation.get_interval(update.period)
+    if name := {DAY: "daily", WEEK: "weekly"}.get(interval):
+        return f"It is in the {name} reminder."
+    every = f"{interval / timedelta(hours=1):,g} hour(s)" if interval else "scan"
+    return f"The rule file sets its reminder to every {every}."

@@ -1,0 +1,106 @@
+"""Adds what a delivery has sent to a record, without I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final, TypeVar
+
+from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.sent import ReminderCounts, SentRecord
+from driftwarden.notifications.causes import Route, Update, compute_id
+from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.policy import CAUSE_INTERVAL, NOTICE_WINDOW
+from driftwarden.notifications.updates import get_notice_id
+
+_METADATA_MEMORY: Final = timedelta(days=30)
+"""A cause that was neither found nor reminded of for this long alerts again."""
+
+R = TypeVar("R", bound=FactRecord)
+
+
+def record_updates(record: R, sent: Sequence[tuple[Update, str]], unsent_ids: Collection[str]) -> R:
+    """Return the record with sent updates, and without the notices and ended problems that all routes have.
+
+    Args:
+        record: The record as it is stored now. A scan or another sender may have changed it.
+        sent: Its updates, each with the grouping of its message.
+        unsent_ids: The ids of its updates that a route still lacks.
+    """
+    routes = {Route.TOPIC: dict(record.sent.alerts), Route.URGENT: dict(record.sent.urgent)}
+    # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
+    for update, grouping in sorted(sent, key=lambda pair: pair[0].status.revision):
+        routes[update.route][update.id] = replace(update.status, grouping=grouping)
+    done = {u.id: u.status for u, _ in sent if u.status.level is None and u.id not in unsent_ids}
+    notices = [notice for notice in record.pending_notices if get_notice_id(notice) not in done]
+    problems = [
+        problem
+        for problem in record.problems
+        if not (problem.ended_at and problem.key in done and done[problem.key].revision == problem.revision)
+    ]
+    findings = record.findings if isinstance(record, FindingHistory) else ()
+    ids = {*map(get_notice_id, notices), *(p.key for p in problems), *(f.revisions.id for f in findings)}
+    alerts, urgent = ({key: alert for key, alert in found.items() if key in ids} for found in routes.values())
+    return record.model_copy(
+        update={
+            "pending_notices": notices,
+            "problems": problems,
+            "sent": record.sent.model_copy(update={"alerts": alerts, "urgent": urgent}),
+        }
+    )
+
+
+def record_messages(
+    sent: SentRecord, messages: Sequence[Message], silent: Sequence[Update], now: str
+) -> SentRecord:
+    """Return what a fleet or listed stack has sent, after these messages and these updates without one."""
+    updates = [update for message in messages for update in message.updates]
+    reminders, counts = dict(sent.reminders), dict(sent.counts)
+    for message in messages:
+        if message.interval is not None:
+            seconds = int(message.interval.total_seconds())
+            longer = {key: at for key, at in reminders.get(message.owner, {}).items() if int(key) > seconds}
+            reminders[message.owner] = longer | {str(seconds): now}
+        if message.counts:
+            counts.pop(message.owner, None)
+    for update in silent:
+        is_deleted = update.cause.kind == "destroyed"
+        if is_deleted or (update.status.grouping == "reminder" and update.cause.kind == "ended"):
+            old, name = (
+                counts.get(update.owner) or ReminderCounts(since=now),
+                "deleted" if is_deleted else "ended",
+            )
+            counts[update.owner] = old.model_copy(update={name: getattr(old, name) + 1})
+    causes = {update.cause for update in updates if update.change != "open"}
+    times = [at for at in sent.notice_times if not has_elapsed(at, now, NOTICE_WINDOW)]
+    has_notice = any(update.change == "notice" and update.stack is None for update in updates)
+    fields = {
+        "reminders": reminders,
+        "counts": counts,
+        "recent_causes": _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
+        | {compute_id(*cause): now for cause in causes},
+        "metadata_causes": _track_metadata(sent.metadata_causes, messages, silent, now),
+        "notice_times": [*times, now] if has_notice else times,
+    }
+    return sent.model_copy(update=fields)
+
+
+def _track_metadata(
+    known: Mapping[str, str], messages: Sequence[Message], silent: Sequence[Update], now: str
+) -> dict[str, str]:
+    """Remember the metadata causes that are open, and forget one once a message says that it has ended."""
+    deleted = {u.stack for message in messages for u in message.updates if u.cause.kind == "destroyed"}
+    sent = [
+        u for message in messages for u in message.updates if u.cause.is_metadata and u.stack not in deleted
+    ]
+    ended = {compute_id(u.owner, u.cause.topic) for u in sent if u.cause.kind == "ended"}
+    seen = (u for u in (*sent, *silent) if u.cause.is_metadata and u.cause.kind == "drift")
+    kept = {key: at for key, at in _keep_recent(known, now, _METADATA_MEMORY).items() if key not in ended}
+    return kept | {compute_id(update.owner, update.cause.topic): now for update in seen}
+
+
+def _keep_recent(times: Mapping[str, str], now: str, limit: timedelta) -> dict[str, str]:
+    return {key: at for key, at in times.items() if not has_elapsed(at, now, limit)}

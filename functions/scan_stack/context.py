@@ -1,0 +1,71 @@
+"""What every step of one stack's scan needs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+
+from driftwarden.core.model import StackId
+from driftwarden.reports.document import ScanMetadata, ScannerInfo
+from driftwarden.reports.storage.s3 import ReportBucket
+from runtime.function import ScannerEnvironment
+from runtime.scan_event import ScanEvent
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Invocation:
+    """Details from the Lambda context. `function` is an ARN; `remaining` is the time until timeout."""
+
+    request_id: str
+    account: str
+    function: str
+    remaining: timedelta
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanContext:
+    """The request for one stack. `root` is the listed stack that it is nested in, or else the stack itself."""
+
+    event: ScanEvent
+    invocation: Invocation
+    environment: ScannerEnvironment
+    bucket: ReportBucket
+    stack: StackId
+    root: StackId
+    metadata: ScanMetadata
+
+    @property
+    def tracks_nested(self) -> bool:
+        """Whether this scan decides which nested stacks are scanned after it."""
+        return not (self.event.fleet or self.event.touched) and self.stack == self.root
+
+
+def create_context(
+    event: ScanEvent, invocation: Invocation, environment: ScannerEnvironment, root: str
+) -> ScanContext:
+    """Return the context of a scan that starts now."""
+    stack = event.get_stack_id(invocation.account)
+    region, account = environment.alerts_topic_arn.split(":")[3:5]
+    scanner = ScannerInfo(
+        deployment=environment.deployment,
+        account=account,
+        region=region,
+        has_gate=event.has_gate and event.source in event.revert_sources,
+        ignores_undeclared=event.undeclared == "ignore",
+        interval_minutes=max(event.scan_interval_minutes, 24 * 60 if event.has_events else 0),
+    )
+    return ScanContext(
+        event=event,
+        invocation=invocation,
+        environment=environment,
+        bucket=environment.open_bucket(),
+        stack=stack,
+        root=replace(stack, name=root),
+        metadata=ScanMetadata(
+            scan_id=invocation.request_id,
+            account=stack.account,
+            started=datetime.now(UTC),
+            scanned_resources=event.selected_ids,
+            scanner=scanner,
+        ),
+    )

@@ -1,0 +1,75 @@
+"""The scan lease, which also passes what a scan could not save to the next one."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from driftwarden.core.errors import PublishError
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.scan_lease import (
+    LeaseAcquired,
+    LeaseHeld,
+    UnsavedUpdates,
+    acquire_lease,
+    release_lease,
+)
+from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.store import StoredRecord
+from driftwarden.notifications.updates import has_due_updates
+from driftwarden.reports.document import Notice
+from runtime.function import logger
+from scan_stack.alerts import SentAlerts
+from scan_stack.context import ScanContext
+from scan_stack.storage import StoredScan
+
+_GRACE: Final = timedelta(seconds=5)
+_HISTORY_NOT_SAVED: Final = Notice(
+    kind="historyNotSaved",
+    message="An earlier alert could not be recorded in the finding history. This alert replaces it.",
+)
+
+
+def acquire(context: ScanContext) -> LeaseAcquired | LeaseHeld | None:
+    """Return None if S3 fails, because a duplicate scan is better than no scan."""
+    now = datetime.now(UTC)
+    try:
+        return acquire_lease(
+            context.bucket,
+            context.stack,
+            scan_id=context.metadata.scan_id,
+            now=now,
+            expires=now + context.invocation.remaining + _GRACE,
+            is_partial=bool(context.event.touched),
+        )
+    except PublishError as error:
+        logger.warning("Could not acquire the scan lease: %s", error)
+        return None
+
+
+def release(context: ScanContext, lease: LeaseAcquired | None, unsaved: UnsavedUpdates) -> None:
+    """Release a lease. If that fails, it expires."""
+    try:
+        if lease:
+            release_lease(context.bucket, context.stack, lease, unsaved)
+    except PublishError as error:
+        logger.warning("%s", error)
+
+
+def collect_unsaved(
+    previous: UnsavedUpdates, stored: StoredScan, alerts: SentAlerts, final: StoredRecord[FindingHistory]
+) -> UnsavedUpdates:
+    """Return what the next scan must add to the history. `final` is the history after the last step."""
+    history, notices = final.record, previous.notices if stored.report.document.is_partial else ()
+    findings = {}
+    if not stored.history.is_saved:
+        findings = {finding.key: finding for finding in previous.findings}
+        if has_due_updates(history, only_topic=True):
+            notices += (*(() if alerts.is_alerted else history.pending_notices), _HISTORY_NOT_SAVED)
+    if not final.is_saved:
+        findings |= {finding.key: finding for finding in history.open_findings}
+    return UnsavedUpdates(
+        notices=tuple(dict.fromkeys(notices)),
+        findings=tuple(findings.values()),
+        sent=SentRecord(sinks=history.sent.sinks if findings else {}),
+    )

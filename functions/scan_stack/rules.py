@@ -1,0 +1,70 @@
+"""Records the changes of the rule files that a scan reads."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import SourceKind
+from driftwarden.core.rule_file import RuleFile
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.store import StoredRecord, load_history
+from driftwarden.reports.storage.keys import build_corrupt_prefix
+from driftwarden.scan.rule_changes import RuleChangeRecorder
+from driftwarden.state.control import ControlStore, open_control_store
+from runtime.function import log_error, redactor
+from scan_stack.context import ScanContext
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecordedRules:
+    """A rule file and its record, or the redacted error that kept it from being read or recorded."""
+
+    file: RuleFile | None = None
+    stored: StoredRecord[RuleRecord] | None = None
+    error: str = ""
+
+
+def record_rules(
+    context: ScanContext, control: ControlStore | None, file: RuleFile | None, *, has_stack_rules: bool = True
+) -> RecordedRules:
+    """Queue a notice for each change of a file. An error must not keep the stack's own alert from being sent.
+
+    Args:
+        context: The scan.
+        control: Where the file is.
+        file: The file as the scan read it.
+        has_stack_rules: Whether its rules apply to the stack, whose history then reveals earlier changes.
+    """
+    if not (file and control and control.has_bucket):
+        return RecordedRules(file=file)
+    try:
+        recorder = RuleChangeRecorder(
+            bucket=context.bucket,
+            control=control,
+            corrupt_prefix=build_corrupt_prefix(context.stack),
+            history=load_history(context.bucket, context.stack).record if has_stack_rules else None,
+            redactor=redactor,
+            now=datetime.now(UTC),
+        )
+        return RecordedRules(file=file, stored=recorder.record(file))
+    except DriftwardenError as error:
+        return RecordedRules(file=file, error=log_error(error))
+
+
+def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRules:
+    """Return the control bucket's file, which has a listed stack's reminder intervals.
+
+    The result has no record if the scan has `used` that file, because `used` has it.
+    """
+    is_cdkd = context.stack.source == SourceKind.CDKD
+    if used.file and not is_cdkd:
+        return replace(used, stored=None, error="")
+    control = open_control_store(get_default_clients(), context.environment.control_bucket)
+    try:
+        file = control.load_rule_file()
+    except DriftwardenError as error:
+        return RecordedRules(error=log_error(error))
+    return record_rules(context, control if is_cdkd else None, file, has_stack_rules=False)
