@@ -150,7 +150,10 @@ class LeakHarness:
             "request": request_execution,
             "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request_execution,
         }
-        self.states.start(run, {**request, **plan_fields, **parent_fields})
+        self.states.start(
+            run,
+            {**request, **plan_fields, **parent_fields, "reason": planned["review"].get("reason", reason)},
+        )
         yield from self._run_approval_steps(run, reason)
         yield from self._run_outcome_steps(run, reason)
 

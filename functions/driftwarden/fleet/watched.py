@@ -77,7 +77,9 @@ class WatchedStacks:
         if self.deployment:
             return {fleet.name: fleet for fleet in self.deployment.list_targets(FleetScanTarget)}
         names = (entry["Key"].split("/")[1] for entry in self.reports.list_objects(FLEETS))
-        return {name: FleetScanTarget(name=name, arn="", interval_minutes=0) for name in names}
+        return {
+            name: FleetScanTarget(name=name, arn="", scanner_arn="", interval_minutes=0) for name in names
+        }
 
     @cached_property
     def inventories(self) -> dict[str, StackInventory | None]:

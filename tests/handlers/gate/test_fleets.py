@@ -177,8 +177,12 @@ def test_scanner_offers_the_gate_only_where_it_can_revert(
 ) -> None:
     monkeypatch.delenv("STATE_BUCKET")
     member = Member.create(MEMBER, has_revert_role=has_revert_role)
-    event = {"stack": "Shop", "region": REGION, "roleArn": get_role(MEMBER)}
-    gate.harness.invoke({**event, "fleet": "all", "hasGate": has_gate})
+    event = {"stack": "Shop", "region": REGION, "account": MEMBER}
+    members = [event | {"roleArn": get_role(MEMBER), "statePrefix": "cdkd"}]
+    inventory = json.dumps({"schemaVersion": 1, "fleet": "all", "members": members})
+    gate.harness.s3.put_object(Bucket="reports", Key="fleets/all/inventory.json", Body=inventory)
+    gate.harness.handlers.fleets["all"] = {"hasGate": has_gate}
+    gate.harness.invoke({**event, "fleet": "all"})
     report = gate.harness.report(build_latest_key(member.stack))
     assert (len(report["findings"]), report["scanner"]["hasGate"]) == (1, is_offered)
 
