@@ -11,6 +11,7 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     RuleBasedStateMachine,
+    initialize,
     invariant,
     precondition,
     rule,
@@ -22,8 +23,9 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import OPEN_STATES
 from driftwarden.reports.document import ScanReport
+from tests.handlers.alerts.delivery_check import DeliveryCheck, Fault
 from tests.handlers.alerts.memory_aws import MANAGED, RULES
-from tests.handlers.alerts.watched_fleet import FleetCloudFormationStack, FleetStack
+from tests.handlers.alerts.watched_fleet import RUN_STOPS, FleetCloudFormationStack, FleetStack
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -61,6 +63,10 @@ OTHER_FAULTS = (
     "GetObject snapshots/",
     "PutObject snapshots/",
     "GetQueueAttributes",
+    "PutObject fleets/",
+    "GetObject fleets/",
+    "SendMessage",
+    RUN_STOPS,
 )
 NEIGHBOUR_STATES = (
     (1, "UPDATE_IN_PROGRESS", "CREATE_COMPLETE"),
@@ -73,6 +79,8 @@ INVALID_RULES = b"[[ignore"
 names = st.sampled_from(list(LOCATIONS))
 choices = st.integers(0, 2)
 faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_FAULTS)
+single_faults = st.sampled_from(["Publish", RUN_STOPS]) | st.integers(1, 70) | faults
+"""A number fails one request. A fleet's run sends 40 to 70 requests to S3, SNS and SQS."""
 
 
 def get_name(logical_id: str, path: str) -> str:
@@ -90,6 +98,7 @@ class AlertMachine(RuleBasedStateMachine):
         shown: Those that the last alert about them showed as drifted.
         redeployed: Those that were deployed after their acceptance. The template's value would end that.
         flapping: Those whose suppression was announced.
+        history_is_behind: No full scan without a fault has run since one that could not use the history.
         record_lost: The record of an alert was lost from both the history and the lease. The alert may then
             be outdated, but no finding may be missed or falsely resolved.
     """
@@ -97,6 +106,7 @@ class AlertMachine(RuleBasedStateMachine):
     def __init__(self, stack: WatchedStack, totals: Counter[str]) -> None:
         super().__init__()
         self.stack, self.totals = stack, totals
+        self.delivery = DeliveryCheck(stack, get_name)
         totals["steps"] -= 1  # Invariants also run before the first step.
         stack.live["Handler"] = stack.template["Handler"] = 0
         stack.function_settings["Handler"] = "index.v0"
@@ -109,7 +119,7 @@ class AlertMachine(RuleBasedStateMachine):
         self.redeployed: set[str] = set()
         self.accepted_resources: set[str] = set()
         self.notices: list[str] = []
-        self.rules_announced = False
+        self.rules_announced = self.history_is_behind = False
         self.record_lost = self.had_rule = self.hid_critical = self.code_is_new = False
         self.healthy_scan()
 
@@ -132,7 +142,7 @@ class AlertMachine(RuleBasedStateMachine):
             if self.stack.live[name] == value and self.is_drifted(name) and not self.is_hidden(name)
         }
         # An alert is sent even if the history cannot be stored. The next scan records the finding.
-        is_stored = not self.record_lost and self.stack.fault not in HISTORY_FAULTS
+        is_stored = not (self.record_lost or self.history_is_behind)
         for name in self.alerted_values if is_stored else ():
             assert self.get_tracked(name), f"{name} ended although its value is live"
 
@@ -162,6 +172,23 @@ class AlertMachine(RuleBasedStateMachine):
             self.undo("Proxy", "")
             self.edit("Proxy", choice, "")
         self.edit("Proxy", choice + 1, None)
+        self.healthy_scan()
+
+    @initialize(name=st.sampled_from(["Ssh", "Admin", "Proxy"]), by_event=st.booleans(), fault=single_faults)
+    def start_with_undone_edit(self, name: str, by_event: bool, fault: Fault) -> None:
+        """Hypothesis leaves out some rules in each example, and there are only a few examples."""
+        self.edit_briefly(name, by_event, fault, is_undone=True)
+
+    @rule(name=names, by_event=st.booleans(), fault=single_faults, is_undone=st.booleans())
+    def edit_briefly(self, name: str, by_event: bool, fault: Fault, is_undone: bool) -> None:
+        """One step fails for the only scan that sees a value."""
+        self.stack.unlock()
+        self.edit(name, 0, None)
+        self.scan(PLACES[name][0] if by_event else "", fault)
+        if is_undone:
+            self.undo(name, None)
+        else:
+            self.edit(name, 1, None)
         self.healthy_scan()
 
     def set_live(self, name: str, value: int, fault: str | None) -> None:
@@ -230,6 +257,8 @@ class AlertMachine(RuleBasedStateMachine):
         self.stack.wait(1.1)
         self.healthy_scan()
         self.stack.delete_neighbour()
+        # If the edit is undone before the next scan, the deletion could have removed the policy.
+        self.reasons["Extra"].add("overwritten")
 
     def get_tracked(self, name: str) -> list[tuple[object, ...]]:
         findings = FindingHistory.parse(self.stack.objects[self.stack.get_key(HISTORY)]).open_findings
@@ -346,7 +375,10 @@ class AlertMachine(RuleBasedStateMachine):
         self.stack.objects[stored] = self.stack.objects.get(stored, b"{").replace(
             old, old[:1] + b"x" + old[1:]
         )
-        self.record_lost |= key in (HISTORY, LEASE)
+        if key in (HISTORY, LEASE):
+            self.record_lost = True
+            # After a failed delivery, this is a second failure.
+            self.delivery.undelivered.clear()
 
     @rule(old=st.sampled_from([b"{", b'"v']))
     def corrupt_snapshot_of_replaced_code(self, old: bytes) -> None:
@@ -362,23 +394,26 @@ class AlertMachine(RuleBasedStateMachine):
         self.stack.objects[STATE] = state
 
     @rule(only=st.just("") | st.sampled_from(list(TYPES)), fault=faults)
-    def scan(self, only: str, fault: str) -> None:
+    def scan(self, only: str, fault: Fault) -> None:
         self.totals["scans"] += 1
+        self.history_is_behind = fault in HISTORY_FAULTS or (self.history_is_behind and bool(only or fault))
         self.record_lost |= fault in ("PutObject", "GetObject")
-        for alert in self.stack.scan(only=only, fault=fault):
+        for alert in self.delivery.scan(only, fault):
             self.totals["alerts"] += 1
             self.receive(alert, {name for name in PLACES if only in ("", PLACES[name][0])})
+        # The alert about a new rule is the only one for the low findings that it hides.
+        self.shown -= {n for n in self.shown if self.is_hidden(n) and self.alerted_levels[n][-1:] == ["low"]}
         if self.stack.get_key(LEASE) in self.stack.objects:
             self.stack.wait(0.3)
 
-    @staticmethod
-    def convert_grouped_alert(alert: dict[str, Any]) -> dict[str, Any]:
-        """Give a fleet's grouped alert the lists of one stack's alert. It lists only updates."""
-        entries = [entry for entry in alert["findings"] if entry.get("type")]
+    def convert_grouped_alert(self, alert: dict[str, Any]) -> dict[str, Any]:
+        """Give a grouped alert the lists of one stack's alert, without the ends of values never shown."""
+        entries = [(get_name(e["logicalId"], e["path"]), e) for e in alert["findings"] if e.get("type")]
+        still_open = {name: entry for name, entry in entries if entry["state"] in OPEN_STATES}
         return {
             "kind": alert["kind"],
-            "findings": [entry for entry in entries if entry["state"] in OPEN_STATES],
-            "closed": [entry for entry in entries if entry["state"] not in OPEN_STATES],
+            "findings": list(still_open.values()),
+            "closed": [entry for name, entry in entries if name in self.shown - still_open.keys()],
         }
 
     def receive_ends(self, entries: list[dict[str, Any]]) -> None:
@@ -448,6 +483,14 @@ class AlertMachine(RuleBasedStateMachine):
         assert self.hid_critical or not hides_critical or "findingHidden" in self.notices
         self.hid_critical = hides_critical
         self.notices, self.code_is_new = [], False
+        self.check_delivery()
+
+    def check_delivery(self) -> None:
+        """Require each confirmed finding above low to have been delivered at no less than its severity."""
+        if self.delivery.undelivered and SeverityLevel.CRITICAL not in self.delivery.undelivered.values():
+            self.stack.wait(25)  # A flapping value below critical is held until it is stable.
+            self.scan("", "")
+        assert not self.delivery.undelivered, "a confirmed finding was not delivered at its severity"
 
 
 @pytest.mark.parametrize(
