@@ -12,6 +12,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from coordinate_fleet.event import FleetEvent
+from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import get_installation, join_advice
@@ -26,6 +27,7 @@ from driftwarden.fleet.report import StackRow, mark_not_scanned
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.event_sources import get_source_region, is_global_source
+from runtime.function import logger
 from runtime.scan_event import is_scheduled_request
 
 MAX_SCANS_PER_ACCOUNT: Final = 1_000
@@ -62,8 +64,7 @@ def plan_scans(
     def plan_scan(member: FleetMember) -> DueScan | None:
         is_destroyed, since, services = member.stack_id in destroyed, member.due_since, None
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
-        if time.monotonic() < deadline:
-            history = load_history(bucket, member.stack_id).record
+        if time.monotonic() < deadline and (history := _load_history(bucket, member.stack_id)):
             # The last scan announces the deletion, so it is repeated until it succeeds.
             if is_destroyed and (history.destroyed_at or not history.updated_at):
                 return None
@@ -88,6 +89,15 @@ def plan_scans(
         "global_regions": {account: sorted(found) for account, found in regions.items() if found},
     }
     return scans, inventory.model_copy(update=update)
+
+
+def _load_history(bucket: ReportBucket, stack: StackId) -> FindingHistory | None:
+    """Return None if S3 fails, so that one history cannot stop the run."""
+    try:
+        return load_history(bucket, stack).record
+    except PublishError as error:
+        logger.warning("%s", error)
+        return None
 
 
 def _used_removed_rule(history: FindingHistory, rules: RuleRecord | None) -> bool:

@@ -20,10 +20,10 @@ from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.causes import Hold, Update
+from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.delivery import DeliveryOutcome, deliver, deliver_shared
 from driftwarden.notifications.policy import Situation
 from driftwarden.notifications.sinks.sns import has_owner_topic
-from driftwarden.notifications.sources import StoredReport
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
@@ -52,17 +52,16 @@ class FleetSender:
             interval_minutes=settings.scan_interval_minutes or 60,
         )
         self._bucket = bucket = environment.open_bucket()
-        self._topics = topics = environment.get_topics(settings)
-        self._sources = environment.create_sources(
-            inventory.fleet,
-            bucket.get_location(build_fleet_key(inventory.fleet, "latest.html")),
-            lru_cache(_CACHED_HISTORIES)(partial(load_history, bucket)),
-            lru_cache(8)(self._load_report),
-        )
+        load = lru_cache(_CACHED_HISTORIES)(partial(load_history, bucket))
+        context = environment.create_sender(settings, inventory.fleet, load, lru_cache(8)(self._load_report))
+        page = bucket.get_location(build_fleet_key(inventory.fleet, "latest.html"))
+        self._context = replace(context, page=page)
         self._owners = {
             member.stack_id: member.owner for member in (*inventory.members, *inventory.destroyed)
         }
-        self._has_topic = cache(partial(has_owner_topic, topics.clients, topics.shared, topics.owner_prefix))
+        self._has_topic = cache(
+            partial(has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix)
+        )
         self._owners_by_account: dict[str, set[str]] = defaultdict(set)
         self._considered: set[StackId] = set()
         self._unreadable: set[StackId] = set()
@@ -87,9 +86,7 @@ class FleetSender:
         def send(key: str) -> None:
             # The scan that next reads the file replaces a corrupt record.
             stored = locate_record(self._bucket, key, RuleRecord(uri="", changed_at="", rules={}), "").load()
-            self._report(
-                deliver_shared(stored, replace(self.situation, fleet=""), self._topics, self._sources)
-            )
+            self._report(deliver_shared(stored, replace(self.situation, fleet=""), self._context))
 
         try:
             with ThreadPoolExecutor(_MAX_WORKERS) as pool:
@@ -112,7 +109,7 @@ class FleetSender:
             situation: See `decide`.
             finish: Changes the state further. It also gets the stacks whose alerts failed.
         """
-        outcome = self._report(deliver(scope, updates, situation, self._topics, self._sources))
+        outcome = self._report(deliver(scope, updates, situation, self._context))
         failed, done = outcome.unsent | self._unreadable, set(map(build_stack_path, self._considered))
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
 
@@ -141,7 +138,7 @@ class FleetSender:
 
     def _load_stack(self, stack: StackId) -> list[Update]:
         try:
-            history = self._sources.load_history(stack).record
+            history = self._context.load_history(stack).record
             updates = list_updates(history, self.situation.now, self.find_owner(stack, history.owner))
         except Exception as error:  # One stack's data must not stop the other stacks' alerts.
             self.errors.append(log_error(error))
@@ -160,6 +157,6 @@ class FleetSender:
         return StoredReport(document, self._bucket.get_location(key)) if document else None
 
     def _report(self, outcome: DeliveryOutcome[R]) -> DeliveryOutcome[R]:
-        report_missing_subscriber([outcome], self._sources.deployment)
+        report_missing_subscriber([outcome], self._context.deployment)
         self.errors += outcome.failures
         return outcome

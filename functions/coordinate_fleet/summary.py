@@ -70,7 +70,9 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         )
     )
     sender.errors += [log_error(error)] if error else []
-    send_run_alerts(sender, state, inventory, rows, {row.stack_id for row in (previous.stacks if previous else ())})
+    send_run_alerts(
+        sender, state, inventory, rows, {row.stack_id for row in (previous.stacks if previous else ())}
+    )
     uncovered = list(_find_unwatched(event, environment, inventory.accounts))
     report = build_fleet_report(
         rows,

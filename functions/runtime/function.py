@@ -20,10 +20,10 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import StoredRecord
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
-from driftwarden.notifications.delivery import DeliveryOutcome, Topics
-from driftwarden.notifications.sources import AlertSources, StoredReport
+from driftwarden.notifications.causes import Route
+from driftwarden.notifications.context import SenderContext, StoredReport
+from driftwarden.notifications.delivery import DeliveryOutcome
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
 from runtime.settings_layer import read_settings_layer
@@ -124,32 +124,23 @@ class DeploymentEnvironment(FunctionEnvironment):
         """Return the reports bucket."""
         return ReportBucket(get_default_clients(), self.reports_bucket, owner=self.reports_bucket_owner)
 
-    def get_topics(self, settings: ScannerSettings) -> Topics:
-        """Return the topics of a listed stack or a fleet."""
-        return Topics(
-            clients=get_default_clients(),
-            shared=self.alerts_topic_arn,
-            owner_prefix=self.owner_topics,
-            chat=settings.chat_topic_arn,
-            urgent=settings.urgent_topic_arn,
-        )
-
-    def create_sources(
+    def create_sender(
         self,
+        settings: ScannerSettings,
         name: str,
-        page: ReportLocation | None,
         load_history: Callable[[StackId], StoredRecord[FindingHistory]],
         load_report: Callable[[str], StoredReport | None],
-        stack: StackId | None = None,
-    ) -> AlertSources:
-        """Return the `AlertSources` with these fields, and with those of the deployment."""
-        return AlertSources(
-            name=name,
-            stack=stack,
+    ) -> SenderContext:
+        """Return the context of a listed stack or a fleet. See `SenderContext` for the arguments."""
+        optional = {Route.CHAT: settings.chat_topic_arn, Route.URGENT: settings.urgent_topic_arn}
+        return SenderContext(
+            clients=get_default_clients(),
+            topics={Route.TOPIC: self.alerts_topic_arn}
+            | {route: arn for route, arn in optional.items() if arn},
+            owner_prefix=self.owner_topics,
             deployment=self.deployment,
-            account=self.alerts_topic_arn.split(":")[4],
-            page=page,
             redactor=redactor,
+            name=name,
             load_history=load_history,
             load_report=load_report,
         )

@@ -86,7 +86,7 @@ def _describe_scan(context: ScanContext, scanned: pipeline.CompletedScan) -> Com
     return Comparison(
         document=document.model_copy(update={"destroyed": True}) if scanned.is_destroyed else document,
         owner=_get_owner(context, scanned.attributor.state if scanned.attributor and has_tags else None),
-        inputs=build_inputs(context.event, scanned, context.metadata.started, has_rules=not rules.error),
+        inputs=build_inputs(context.event, scanned, context.metadata.started, has_rules=not rules.errors),
         attributor=scanned.attributor,
         rules=rules,
     )

@@ -24,7 +24,7 @@ class Invocation:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScanContext:
-    """The request for one stack. `root` is the listed stack that it is nested in, or else the stack itself."""
+    """The request for one stack. `root` is the listed stack that it is nested in, or the stack itself."""
 
     event: ScanEvent
     invocation: Invocation

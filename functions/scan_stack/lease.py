@@ -6,7 +6,6 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from driftwarden.core.errors import PublishError
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.scan_lease import (
     LeaseAcquired,
     LeaseHeld,
@@ -15,11 +14,8 @@ from driftwarden.findings.scan_lease import (
     release_lease,
 )
 from driftwarden.findings.sent import SentRecord
-from driftwarden.findings.store import StoredRecord
-from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.document import Notice
 from runtime.function import logger
-from scan_stack.alerts import SentAlerts
 from scan_stack.context import ScanContext
 from scan_stack.storage import StoredScan
 
@@ -56,17 +52,14 @@ def release(context: ScanContext, lease: LeaseAcquired | None, unsaved: UnsavedU
         logger.warning("%s", error)
 
 
-def collect_unsaved(
-    previous: UnsavedUpdates, stored: StoredScan, alerts: SentAlerts, final: StoredRecord[FindingHistory]
-) -> UnsavedUpdates:
-    """Return what the next scan must add to the history. `final` is the history after the last step."""
-    history, notices = final.record, previous.notices if stored.report.document.is_partial else ()
+def collect_unsaved(previous: UnsavedUpdates, scan: StoredScan, *, is_alerted: bool) -> UnsavedUpdates:
+    """Return what the next scan must add to the history. `previous` is what this scan had to add."""
+    history, notices = scan.history.record, previous.notices if scan.report.document.is_partial else ()
     findings = {}
-    if not stored.history.is_saved:
+    if not scan.history.is_saved:
         findings = {finding.key: finding for finding in previous.findings}
-        if has_due_updates(history, only_topic=True):
-            notices += (*(() if alerts.is_alerted else history.pending_notices), _HISTORY_NOT_SAVED)
-    if not final.is_saved:
+        notices += (_HISTORY_NOT_SAVED,) if is_alerted else tuple(history.pending_notices)
+    if scan.has_unsaved_findings:
         findings |= {finding.key: finding for finding in history.open_findings}
     return UnsavedUpdates(
         notices=tuple(dict.fromkeys(notices)),

@@ -109,9 +109,8 @@ def skip_scan(context: ScanContext, skipped: SkippedScan) -> dict[str, Any]:
 
 def _note_waiting_event(context: ScanContext, reason: str) -> None:
     """Note the first event that waits for a scheduled scan, for `explain`."""
-    note = {
-        "waiting_event": f"A change event of {format_timestamp(context.metadata.started)} was not scanned: {reason}."
-    }
+    at = format_timestamp(context.metadata.started)
+    note = {"waiting_event": f"A change event of {at} was not scanned: {reason}."}
     try:
         stored = load_history(context.bucket, context.stack)
         if stored.record.updated_at and not stored.record.waiting_event:

@@ -1,32 +1,34 @@
 """The scanner Lambda's response."""
 
-from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError, PublishError
+from driftwarden.findings.history import FindingHistory
+from driftwarden.notifications.delivery import DeliveryOutcome
 from driftwarden.notifications.updates import has_due_updates
 from runtime.function import logger, redactor
-from scan_stack.alerts import SentAlerts
 from scan_stack.storage import StoredScan
 
-
-def has_lost_results(stored: StoredScan, alerts: SentAlerts) -> bool:
-    """Return whether an alert could not be published, or none was and the report could not be stored."""
-    return alerts.has_failed or not (alerts.is_alerted or stored.report.location)
+_INACCESSIBLE: Final = "the account is inaccessible, which is alerted"
 
 
-def build_response(stored: StoredScan, alerts: SentAlerts, errors: Sequence[str]) -> dict[str, Any]:
-    """Log and return the Lambda response that summarizes a scan. `errors` are those of all its steps.
+def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) -> dict[str, Any]:
+    """Log and return the Lambda response that summarizes a scan.
 
     Raises:
         DriftwardenError: The scan failed.
-        PublishError: Delivery of the results failed.
+        PublishError: An alert could not be published, or none was and the report could not be stored.
     """
     (document, location, _), history = stored.report, stored.history.record
+    errors = [*stored.errors, *alerts.errors]
+    has_failed = alerts.has_failed or not (alerts.sent or location)
+    if document.is_role_denied and not has_failed:
+        logger.info("Scan skipped: %s", _INACCESSIBLE)
+        return {"stack": document.stack, "region": document.region, "skipped": _INACCESSIBLE}
     if document.error and not document.destroyed:
         message = f"{document.error.error_class}: {document.error.message}"
         raise DriftwardenError("; ".join((redactor.sanitize_text(message), *errors)))
-    if has_lost_results(stored, alerts):
+    if has_failed:
         raise PublishError("; ".join(errors))
     is_open = any(finding.is_drift and finding.revisions.current for finding in history.open_findings)
     response = {
@@ -37,9 +39,9 @@ def build_response(stored: StoredScan, alerts: SentAlerts, errors: Sequence[str]
         **({"destroyed": True} if document.destroyed else {}),
         "summary": document.summary.model_dump(by_alias=True),
         "report": location.key if location else None,
-        "alerted": alerts.is_alerted,
+        "alerted": bool(alerts.sent),
         "repeat": is_open and not has_due_updates(history, only_topic=True),
-        "problems": list(errors),
+        "problems": errors,
     }
     logger.info("Scan completed", extra={"result": response})
     return response

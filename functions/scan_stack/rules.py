@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from driftwarden.aws.clients import get_default_clients
@@ -24,7 +24,7 @@ class RecordedRules:
 
     file: RuleFile | None = None
     stored: StoredRecord[RuleRecord] | None = None
-    error: str = ""
+    errors: tuple[str, ...] = ()
 
 
 def record_rules(
@@ -51,7 +51,7 @@ def record_rules(
         )
         return RecordedRules(file=file, stored=recorder.record(file))
     except DriftwardenError as error:
-        return RecordedRules(file=file, error=log_error(error))
+        return RecordedRules(file=file, errors=(log_error(error),))
 
 
 def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRules:
@@ -61,10 +61,10 @@ def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRul
     """
     is_cdkd = context.stack.source == SourceKind.CDKD
     if used.file and not is_cdkd:
-        return replace(used, stored=None, error="")
+        return RecordedRules(file=used.file)
     control = open_control_store(get_default_clients(), context.environment.control_bucket)
     try:
         file = control.load_rule_file()
     except DriftwardenError as error:
-        return RecordedRules(error=log_error(error))
+        return RecordedRules(errors=(log_error(error),))
     return record_rules(context, control if is_cdkd else None, file, has_stack_rules=False)

@@ -18,12 +18,12 @@ from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.function import ScannerEnvironment, emit_scan_metrics, logger
 from runtime.scan_event import ScanEvent
 from scan_stack import lease
-from scan_stack.alerts import is_role_denied, send_alerts, send_problems
+from scan_stack.alerts import send_alerts
 from scan_stack.comparison import compare_stack, describe_failure
 from scan_stack.context import Invocation, ScanContext, create_context
 from scan_stack.nested import scan_with_nested, track_nested_stacks
 from scan_stack.partial import SkippedScan, find_reason_to_skip, schedule_rescan, skip_scan
-from scan_stack.response import build_response, has_lost_results
+from scan_stack.response import build_response
 from scan_stack.sinks import export_findings
 from scan_stack.storage import store_scan
 
@@ -44,7 +44,7 @@ def run(event: ScanEvent, invocation: Invocation, environment: ScannerEnvironmen
 
 
 def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
-    """Compare, store, alert and export. Raises `DriftwardenError` if the scan or its delivery fails."""
+    """Compare, store, export and alert. Raises `DriftwardenError` if the scan or its delivery fails."""
     logger.append_keys(account=context.stack.account, region=context.stack.region, stack=context.stack.name)
     with suppress(DriftwardenError):  # The scan reports an unreadable history.
         if skipped := find_reason_to_skip(context):
@@ -61,24 +61,19 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
             comparison = compare_stack(context, snapshots, nested)
         if isinstance(comparison, SkippedScan):
             return skip_scan(context, comparison)
-        stored = store_scan(
-            context, comparison, [ref.name for ref in nested if context.tracks_nested], unsaved
-        )
+        children = [ref.name for ref in nested if context.tracks_nested]
+        stored = export_findings(context, comparison, store_scan(context, comparison, children, unsaved))
         alerts = send_alerts(context, stored, comparison.rules)
-        exported = export_findings(context, comparison, alerts.history, stored.report)
-        errors = [*stored.errors, *alerts.errors, *exported.errors]
-        errors += send_problems(context, exported.history, stored.report)
-        unsaved = lease.collect_unsaved(unsaved, stored, alerts, exported.history)
+        unsaved = lease.collect_unsaved(unsaved, stored, is_alerted=bool(alerts.sent))
         document = stored.report.document
         _save_snapshot(snapshots, document)
         schedule_rescan(context.event, document, stored.history.record)
     finally:
         lease.release(context, held, unsaved)
     _emit_metrics(context, document)
-    if is_role_denied(context, document) and not has_lost_results(stored, alerts):
-        return skip_scan(context, SkippedScan(reason="the account is inaccessible, which is alerted"))
-    track_nested_stacks(context, document, stored.history.record, nested, is_recorded=not errors)
-    return build_response(stored, alerts, errors)
+    is_recorded = not (stored.errors or alerts.errors)
+    track_nested_stacks(context, document, stored.history.record, nested, is_recorded=is_recorded)
+    return build_response(stored, alerts)
 
 
 def _save_snapshot(snapshots: SnapshotStore, document: ScanReport) -> None:
@@ -94,7 +89,7 @@ def _save_snapshot(snapshots: SnapshotStore, document: ScanReport) -> None:
 
 def _emit_metrics(context: ScanContext, document: ScanReport) -> None:
     """Emit the metrics of a full scan. The missed-scan alarm must not fire for what has its own alert."""
-    is_explained = document.error and (document.destroyed or is_role_denied(context, document))
+    is_explained = document.error and (document.destroyed or document.is_role_denied)
     if is_explained or not (document.error or document.is_partial):
         seconds = (datetime.now(UTC) - context.metadata.started).total_seconds()
         emit_scan_metrics(document, seconds, context.environment.metrics)

@@ -1,9 +1,9 @@
-"""The fourth step of a scan: sends its findings to the sinks and the event log, and records that."""
+"""The third step of a scan: sends its findings to the sinks and the event log, and records that."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import get_default_clients
@@ -12,34 +12,30 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import close_if_destroyed
 from driftwarden.findings.log import write_events
 from driftwarden.findings.store import StoredRecord
+from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.delivery import CHAT, build_delivery_problem
 from driftwarden.notifications.sinks.updates import mark_delivered
-from driftwarden.notifications.sources import StoredReport
 from driftwarden.reports.storage.keys import SCAN_LOG
 from runtime.function import log_error
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext
 from scan_stack.session import create_security_hub_clients
+from scan_stack.storage import StoredScan
 
 if TYPE_CHECKING:
     from driftwarden.notifications.sinks.base import DeliveryResult
 
 
-@dataclass(frozen=True, slots=True)
-class ExportedFindings:
-    """The history with what the sinks received, and the redacted errors."""
+def export_findings(context: ScanContext, comparison: Comparison, scan: StoredScan) -> StoredScan:
+    """Update each sink and the event log. One that fails does not affect the others. The next scan retries.
 
-    history: StoredRecord[FindingHistory]
-    errors: tuple[str, ...]
-
-
-def export_findings(
-    context: ScanContext, comparison: Comparison, history: StoredRecord[FindingHistory], report: StoredReport
-) -> ExportedFindings:
-    """Update each sink and the event log. One that fails does not affect the others; the next scan retries."""
-    results, now = _send_to_sinks(context, comparison, history, report), report.document.finished_at
+    Returns:
+        The scan, with what the sinks received and their problems in its history.
+    """
+    history, document = scan.history, scan.report.document
+    results, now = _send_to_sinks(context, comparison, history, scan.report), document.finished_at
     failures = {name: log_error(result.problem) for name, result in results.items() if result.problem}
-    errors = list(failures.values())
+    errors = [*scan.errors, *failures.values()]
     # The next scan derives the events of an unsaved history again.
     logged = history.record.pending_events if history.is_saved else {}
     try:
@@ -52,17 +48,16 @@ def export_findings(
         record = mark_delivered(record, {name: result.fingerprints for name, result in results.items()})
         found = (build_delivery_problem(name, text, now) for name, text in failures.items())
         # A scan that failed may not have tried a sink.
-        record = record.track_problems(found, lambda p: p.key != CHAT and not report.document.error, now)
+        record = record.track_problems(found, lambda p: p.key != CHAT and not document.error, now)
         return record.model_copy(update={"pending_events": pending})
 
-    if not (results or logged or history.record.problems):
-        return ExportedFindings(history, tuple(errors))
     try:
         if history.is_saved:
-            return ExportedFindings(history.update(update), tuple(errors))
+            return replace(scan, history=history.update(update), errors=tuple(errors))
     except PublishError as error:
         errors.append(log_error(error))
-    return ExportedFindings(replace(history, record=update(history.record), is_saved=False), tuple(errors))
+    history = replace(history, record=update(history.record))
+    return replace(scan, history=history, errors=tuple(errors), has_unsaved_findings=True)
 
 
 def _send_to_sinks(

@@ -22,8 +22,8 @@ from driftwarden.findings.model import SCAN_FAILURE_ID
 from driftwarden.findings.outbox import queue_events
 from driftwarden.findings.scan_lease import UnsavedUpdates
 from driftwarden.findings.store import StoredRecord, locate_history
+from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import mark_delivered
-from driftwarden.notifications.sources import StoredReport
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.storage.latest import check_latest_report
@@ -41,12 +41,14 @@ class StoredScan:
     Attributes:
         had_failed: The scan before this one failed.
         errors: Redacted messages.
+        has_unsaved_findings: The stored history lacks this scan, or what the sinks received.
     """
 
     history: StoredRecord[FindingHistory]
     report: StoredReport
     had_failed: bool
     errors: tuple[str, ...]
+    has_unsaved_findings: bool = False
 
 
 def store_scan(

@@ -78,7 +78,8 @@ class FactRecord(VersionedModel):
             if not problem.ended_at and was_checked(problem)
         }
         current = {problem.key: _continue_problem(stored.get(problem.key), problem) for problem in found}
-        return self.model_copy(update={"problems": list((stored | ended | current).values())})
+        problems = list((stored | ended | current).values())
+        return self if problems == self.problems else self.model_copy(update={"problems": problems})
 
 
 class AccountRecord(FactRecord):

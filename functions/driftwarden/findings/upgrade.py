@@ -14,8 +14,8 @@ def convert_findings(content: Any) -> Any:
     Raises:
         ValueError: A finding is malformed.
     """
-    findings = content.get("findings") if isinstance(content, dict) else None
-    if not isinstance(findings, list) or all(not isinstance(f, dict) or "revisions" in f for f in findings):
+    findings = content.get("findings") if isinstance(content, dict) and "sent" not in content else None
+    if not isinstance(findings, list) or any(not isinstance(f, dict) or "revisions" in f for f in findings):
         return content
     sent: dict[str, Any] = {"alerts": {}, "sinks": {}}
     try:
@@ -36,9 +36,11 @@ def _convert_finding(finding: dict[str, Any], sent: dict[str, Any]) -> dict[str,
         at = finding.get("lastAlerted") or finding["since"]
         sent["alerts"][key] = status | {"at": at, "grouping": alerted.get("grouping", "")}
         revisions["values"] = [status | {"seenAt": finding["since"]}]
-    if finding.get("unconfirmedBy") or not (
-        alerted or finding.get("lastAlerted") or _is_provisional(finding)
-    ):
+    # A message about it may have been sent without being recorded, or a revert has ended it.
+    sender = finding.get("unconfirmedBy", "")
+    if sender.startswith("revert"):
+        revisions["number"] = 1
+    elif sender or not (alerted or _is_not_due(finding)):
         value = {name: finding[name] for name in ("level", "digest", "rule", "reason") if name in finding}
         revisions |= {"number": 1, "values": [value | {"revision": 1, "seenAt": finding["lastSeen"]}]}
     return {name: value for name, value in finding.items() if name not in _SENT_FIELDS} | {
@@ -46,8 +48,8 @@ def _convert_finding(finding: dict[str, Any], sent: dict[str, Any]) -> dict[str,
     }
 
 
-def _is_provisional(finding: dict[str, Any]) -> bool:
-    """Return whether a finding that was never alerted was not due either."""
+def _is_not_due(finding: dict[str, Any]) -> bool:
+    """Return whether a finding without an alert was not due for one."""
     is_open = finding["state"] in ("new", "changed", "persisting", "unknown")
     is_waiting = finding.get("awaitsDeployment") or finding.get("observation", {}).get("isProvisional")
     return bool(is_waiting or not (is_open and finding.get("isDrift", True)))

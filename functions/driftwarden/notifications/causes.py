@@ -140,7 +140,9 @@ def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
     elif not finding.type:
         kind = "failed" if finding.logical_id == SCAN_FAILURE_ID else "incomplete"
     topic = format_topic(finding.type, finding.path) if finding.type else finding.logical_id
-    return _share(Cause(finding.level, kind, topic, rule, is_over, is_metadata(finding.rule, finding.level)))
+    # The end of an acceptance or a rule is news of its own.
+    is_routine = is_metadata(finding.rule, finding.level) and not (finding.was_suppressed and finding.is_open)
+    return _share(Cause(finding.level, kind, topic, rule, is_over, is_routine))
 
 
 def is_metadata(rule: str, level: SeverityLevel) -> bool:

@@ -10,18 +10,18 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Final, Generic, TypeVar
 
-from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, NoSubscriber, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import FactRecord, Problem
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import Decision, Situation, decide
 from driftwarden.notifications.recording import record_messages, record_updates
-from driftwarden.notifications.sources import AlertSources
 from driftwarden.notifications.updates import list_updates
 
 CLAIM_TIMEOUT: Final = timedelta(minutes=5)
@@ -34,23 +34,6 @@ CHAT: Final = "chat"
 R = TypeVar("R", bound=FactRecord)
 
 log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Topics:
-    """The ARNs of a deployment's topics. `owner_prefix` starts the names of the owners' topics, if any."""
-
-    clients: Clients
-    shared: str
-    owner_prefix: str = ""
-    chat: str | None = None
-    urgent: str | None = None
-
-    @property
-    def routes(self) -> set[Route]:
-        """The routes that have a topic."""
-        topics = {Route.TOPIC: self.shared, Route.CHAT: self.chat, Route.URGENT: self.urgent}
-        return {route for route, topic in topics.items() if topic}
 
 
 @dataclass(slots=True, kw_only=True)
@@ -102,7 +85,7 @@ def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False)
 
 
 def deliver_shared(
-    stored: StoredRecord[R], situation: Situation, topics: Topics, sources: AlertSources
+    stored: StoredRecord[R], situation: Situation, context: SenderContext
 ) -> DeliveryOutcome[R]:
     """Deliver what is due in the record of a rule file or an account, which many senders share."""
     record, now = stored.record, situation.now
@@ -110,29 +93,29 @@ def deliver_shared(
     is_due = decision.messages or decision.silent or record.sent.chat_retries
     if not is_due or not (claimed := claim_record(stored, now)):
         return DeliveryOutcome(scope=stored)
-    return deliver(claimed, list_updates(claimed.record, now), situation, topics, sources)
+    return deliver(claimed, list_updates(claimed.record, now), situation, context)
 
 
 def deliver(
     scope: StoredRecord[R],
     updates: Iterable[Update],
     situation: Situation,
-    topics: Topics,
-    sources: AlertSources,
+    context: SenderContext,
 ) -> DeliveryOutcome[R]:
     """Decide what is due, publish it on each route and record it. One failure does not stop the rest.
 
     Args:
         scope: The record of the fleet, listed stack, account or rule file. Its claim is released.
         updates: Its own updates, and those of a fleet's stacks.
-        situation: See `decide`. `topics` and `scope` supply its `routes` and `is_saved`.
-        topics: The destinations.
-        sources: Loads what the messages are about.
+        situation: See `decide`. `context` and `scope` supply its `routes` and `is_saved`.
+        context: The topics, and the loaders of what the messages are about.
     """
     # A fleet that cannot store its own record still has the stored histories.
     is_saved = scope.is_saved or bool(situation.fleet)
-    decision = decide(updates, scope.record.sent, replace(situation, routes=topics.routes, is_saved=is_saved))
-    delivery = _Delivery(DeliveryOutcome(scope=scope, held=decision.held), topics, sources, situation.now)
+    decision = decide(
+        updates, scope.record.sent, replace(situation, routes=context.topics, is_saved=is_saved)
+    )
+    delivery = _Delivery(DeliveryOutcome(scope=scope, held=decision.held), context, situation.now)
     delivery.publish(decision.messages)
     delivery.record(decision)
     return delivery.outcome
@@ -141,15 +124,15 @@ def deliver(
 class _Delivery(Generic[R]):
     """The state of one call of `deliver`."""
 
-    def __init__(self, outcome: DeliveryOutcome[R], topics: Topics, sources: AlertSources, now: str) -> None:
+    def __init__(self, outcome: DeliveryOutcome[R], context: SenderContext, now: str) -> None:
         self.outcome = outcome
-        self._topics, self._sources, self._now = topics, sources, now
+        self._context, self._now = context, now
         self._in_chat: set[int] = set()
         self._chat_failures: list[tuple[Message | None, str]] = []
         self._chat_error: str | None = None
 
     def publish(self, messages: Sequence[Message]) -> None:
-        for text in self.outcome.scope.record.sent.chat_retries if self._topics.chat else ():
+        for text in self.outcome.scope.record.sent.chat_retries if Route.CHAT in self._context.topics else ():
             self._post_to_chat(None, text)
         for message in messages:
             with self._collect_errors():
@@ -161,15 +144,17 @@ class _Delivery(Generic[R]):
         from driftwarden.notifications.alert.render import render_alert, render_chat_message
         from driftwarden.notifications.sinks.sns import publish_notification, publish_to_owner
 
-        topics, alert = self._topics, render_alert(message, self.outcome.scope.record, self._sources)
+        context, alert = self._context, render_alert(message, self.outcome.scope.record, self._context)
         if message.route is Route.CHAT:
             self._post_to_chat(message, render_chat_message(alert))
             return
         if message.route is Route.URGENT:
-            publish_notification(topics.clients, topics.urgent or "", alert)
+            publish_notification(context.clients, context.topics[Route.URGENT], alert)
         else:
             try:
-                publish_to_owner(topics.clients, topics.shared, alert, message.owner, topics.owner_prefix)
+                publish_to_owner(
+                    context.clients, context.topics[Route.TOPIC], alert, message.owner, context.owner_prefix
+                )
             except NoSubscriber:
                 # Otherwise every delivery would repeat the alert in chat.
                 if not self._in_chat or not self._in_chat.issuperset(map(id, message.updates)):
@@ -180,14 +165,16 @@ class _Delivery(Generic[R]):
         from driftwarden.notifications.sinks.sns import publish_to_chat
 
         with self._collect_errors(is_reported=True) as failures:
-            if publish_to_chat(self._topics.clients, self._topics.chat or "", text) and message:
+            if publish_to_chat(self._context.clients, self._context.topics[Route.CHAT], text) and message:
                 self._in_chat.update((id(message), *map(id, message.updates)))
         if failures:
             self._chat_failures.append((message, text))
         self._chat_error = self.outcome.errors[-1] if failures else self._chat_error or ""
 
     def record(self, decision: Decision) -> None:
-        sent: list[tuple[Update, str]] = [(u, message.grouping) for message in self.outcome.sent for u in message.updates]
+        sent: list[tuple[Update, str]] = [
+            (u, message.grouping) for message in self.outcome.sent for u in message.updates
+        ]
         sent += ((update, update.status.grouping) for update in decision.silent)
         delivered = {id(update) for update, _ in sent}
         failed = [
@@ -198,7 +185,8 @@ class _Delivery(Generic[R]):
             if id(u) not in delivered
         ]
         self.outcome.unsent.update(update.stack for update in failed if update.stack)
-        own = self._sources.stack
+        scope = self.outcome.scope.record
+        own = scope.stack_id if isinstance(scope, FindingHistory) else None
         unsent = group_by((*failed, *decision.held), lambda update: update.stack or own)
         news = group_by(
             (pair for pair in sent if pair[0].change != "open"), lambda pair: pair[0].stack or own
@@ -212,7 +200,7 @@ class _Delivery(Generic[R]):
 
         def record_stack(stack: StackId) -> None:
             with self._collect_errors() as failures:
-                stored = self._sources.load_history(stack)
+                stored = self._context.load_history(stack)
                 stored.update(lambda history: _record(history, news[stack], unsent.get(stack, ())))
             self.outcome.unsent.update([stack] if failures else ())
 
@@ -253,7 +241,7 @@ class _Delivery(Generic[R]):
         except Exception as error:
             failures.append(error)
             self.outcome.lacks_subscriber |= isinstance(error, NoSubscriber)
-            self.outcome.errors.append(text := self._sources.redactor.sanitize_text(summarize_error(error)))
+            self.outcome.errors.append(text := self._context.redactor.sanitize_text(summarize_error(error)))
             self.outcome.failures += [] if is_reported or isinstance(error, NoSubscriber) else [text]
             log.error("%s", text, exc_info=not isinstance(error, DriftwardenError))  # noqa: TRY400
 

@@ -14,6 +14,7 @@ from driftwarden.notifications.policy import DAY, WEEK, Situation, decide
 from driftwarden.notifications.updates import list_updates
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
+_UNDELIVERED: Final = "publishing failed, or the topic has no confirmed subscriber"
 _GROUPINGS: Final = {
     "": "Alerted at {}.",
     "inventory": "Alerted at {}, in the fleet's inventory.",
@@ -76,7 +77,7 @@ def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> s
     if hold:
         return f"The alert is held, because {hold}."
     if has_failed:
-        return f"The alert was not delivered: publishing failed, or the topic has no confirmed subscriber. It is retried by {when}."
+        return f"The alert was not delivered: {_UNDELIVERED}. It is retried by {when}."
     return f"The alert is due, and is sent by {when} at the latest."
 
 

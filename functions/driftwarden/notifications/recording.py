@@ -91,12 +91,12 @@ def record_messages(
 def _track_metadata(
     known: Mapping[str, str], messages: Sequence[Message], silent: Sequence[Update], now: str
 ) -> dict[str, str]:
-    """Remember the metadata causes that are open, and forget one once a message says that it has ended."""
+    """Remember the metadata causes that are open, until a message says that one has ended or is accepted."""
     deleted = {u.stack for message in messages for u in message.updates if u.cause.kind == "destroyed"}
     sent = [
         u for message in messages for u in message.updates if u.cause.is_metadata and u.stack not in deleted
     ]
-    ended = {compute_id(u.owner, u.cause.topic) for u in sent if u.cause.kind == "ended"}
+    ended = {compute_id(u.owner, u.cause.topic) for u in sent if u.cause.kind != "drift"}
     seen = (u for u in (*sent, *silent) if u.cause.is_metadata and u.cause.kind == "drift")
     kept = {key: at for key, at in _keep_recent(known, now, _METADATA_MEMORY).items() if key not in ended}
     return kept | {compute_id(update.owner, update.cause.topic): now for update in seen}

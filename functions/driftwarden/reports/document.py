@@ -14,7 +14,7 @@ from typing import Literal, Self
 from pydantic import Field
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import StateNotFound
+from driftwarden.core.errors import RoleNotAssumed, StateNotFound
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.findings import DriftPolicy, Finding, ResourceResult
 from driftwarden.core.formatting.paths import format_path
@@ -178,6 +178,11 @@ class ScanReport(VersionedModel):
     def is_state_missing(self) -> bool:
         """Whether the scan failed because the stack has no state file."""
         return self.error is not None and self.error.error_class == StateNotFound.__name__
+
+    @property
+    def is_role_denied(self) -> bool:
+        """Whether the scan failed because the stack's role could not be assumed."""
+        return self.error is not None and self.error.error_class == RoleNotAssumed.__name__
 
     def add_notices(self, notices: Iterable[Notice]) -> "ScanReport":
         """Return the report with the notices appended, without duplicates."""

@@ -23,6 +23,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import Problem
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, TrackedFinding
 from driftwarden.notifications.alert.changes import find_findings, get_report_key
 from driftwarden.notifications.alert.content import build_finding_fields
@@ -30,9 +31,9 @@ from driftwarden.notifications.alert.introduction import format_extent, list_int
 from driftwarden.notifications.alert.message import Alert, fit_to_sns_limit, format_subject
 from driftwarden.notifications.alert.summary import Headline
 from driftwarden.notifications.alert.text import format_change
-from driftwarden.notifications.causes import Cause, Update
+from driftwarden.notifications.causes import Cause, Route, Update
+from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.sources import AlertSources
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
 from driftwarden.reports.sentence import remove_details
@@ -69,16 +70,16 @@ _MESSAGE_LENGTH: Final = 900
 _MAX_FILTER_VALUES: Final = 500
 
 
-def build_grouped_alert(message: Message, sources: AlertSources) -> Alert:
+def build_grouped_alert(message: Message, context: SenderContext) -> Alert:
     """Build the alert for a message, with the attributes that the alerts of its stacks would have."""
-    return fit_to_sns_limit(_GroupedAlert(message, sources).build, _LIST_LIMITS)
+    return fit_to_sns_limit(_GroupedAlert(message, context).build, _LIST_LIMITS)
 
 
 class _GroupedAlert:
     """The updates of a message by cause, most severe first. Only the histories of examples are loaded."""
 
-    def __init__(self, message: Message, sources: AlertSources) -> None:
-        self._message, self._sources = message, sources
+    def __init__(self, message: Message, context: SenderContext) -> None:
+        self._message, self._context = message, context
         self._groups = sorted(
             map(_sort_rarest_first, group_by(message.updates, lambda update: update.cause).values()),
             key=lambda group: (group[0].cause.rank, -len(group)),
@@ -86,7 +87,7 @@ class _GroupedAlert:
         self._find = cache(self._load_finding)
 
     def build(self, limit: int) -> Alert:
-        message, groups, page = self._message, self._groups, self._sources.page
+        message, groups, page = self._message, self._groups, self._context.page
         lines, steps = [*list_introduction(message), *self._iter_lines(limit)], self._list_steps()
         attributes, headline = _build_attributes(message), self._build_headline()
         # Each cause is represented before any has its second finding.
@@ -100,7 +101,7 @@ class _GroupedAlert:
             "exitStatus": int(str(attributes["exitStatus"])),
             "repeat": attributes["repeat"] == "true",
             "grouping": message.grouping or "cause",
-            "fleet": self._sources.name,
+            "fleet": self._context.name,
             "headline": headline.format(),
             "stackCount": len(stacks),
             "stacks": [stack.description for stack in stacks[: limit * _NAMES_PER_ENTRY]],
@@ -114,7 +115,7 @@ class _GroupedAlert:
         label = message.grouping if message.grouping in ("inventory", "reminder") else attributes["kind"]
         return Alert(
             subject=format_subject(
-                str(attributes.get("severity", "info")), str(label), self._sources.name, headline
+                str(attributes.get("severity", "info")), str(label), self._context.name, headline
             ),
             text="\n".join((*lines, "", *steps, *([f"Report: {page.console_url}"] if page else []))),
             json=dumps(payload).decode(),
@@ -125,7 +126,7 @@ class _GroupedAlert:
         # Without its history, an example still names the stack and the cause.
         with suppress(PublishError):
             if update.stack and update.is_about_stack:
-                return next(find_findings(self._sources.load_history(update.stack).record, [update]))
+                return next(find_findings(self._context.load_history(update.stack).record, [update]))
         return None
 
     def _iter_lines(self, limit: int) -> Iterator[str]:
@@ -146,10 +147,11 @@ class _GroupedAlert:
         first, shown = group[0], {update.stack for update in examples}
         names = [shorten_middle(s.name, _NAME_LENGTH) for s in _list_stacks(group) if s not in shown]
         must_name = first.cause.kind == "destroyed" or (first.cause.is_critical and first.change != "open")
+        more = format_count(len(names), "more stack")
         if names and must_name:
-            yield f"  ... and {format_count(len(names), 'more stack')}: {join_names(names, limit * _NAMES_PER_ENTRY)}."
+            yield f"  ... and {more}: {join_names(names, limit * _NAMES_PER_ENTRY)}."
         elif names and len(self._groups) == 1:
-            yield f"  ... and {format_count(len(names), 'more stack')}."
+            yield f"  ... and {more}."
         elif first.stack is None and len(group) > len(examples):
             yield f"  ... and {len(group) - len(examples):,} more."
 
@@ -167,7 +169,7 @@ class _GroupedAlert:
         return f"{level}: {_format_topic(cause)}{_format_scope(group)}{variants}{suffix}.{named}"
 
     def _build_headline(self) -> Headline:
-        """Use the sentence that all findings share, or else that of the rarest one of the most severe cause."""
+        """Use the sentence that all findings share, or else the rarest one of the most severe cause."""
         message, groups = self._message, self._groups
         if not groups:
             return Headline("nothing is open")
@@ -187,7 +189,7 @@ class _GroupedAlert:
         return Headline(f"{format_count(len(message.updates), noun)}{scope}, such as: {texts[0]}")
 
     def _iter_examples(self, examples: Sequence[Update]) -> Iterator[str]:
-        """Yield a line for each example, and one with its details unless the previous example had the same."""
+        """Yield a line for each example, and one with its details unless the previous one had the same."""
         previous = None
         for update in examples:
             is_repeated, previous = update.variant == previous, update.variant
@@ -217,23 +219,25 @@ class _GroupedAlert:
             return f"Seen at {finding.last_seen}. It has ended: {finding.end_reason}."
         if not finding.is_open:
             return shorten_middle(finding.end_reason, _TEXT_LENGTH) if update.cause.kind == "accepted" else ""
-        history = self._sources.load_history(update.stack).record
-        if not finding.type:
-            last = history.last_scan
-            return shorten_middle((last.problem or "".join(last.gaps[:1])) if last else "", _MESSAGE_LENGTH)
-        if update.change == "open":
-            return ""
-        stored = self._sources.load_report(get_report_key(history, finding))
-        for reported in stored.document.findings if stored else ():
-            if stored and stored.document.get_key(reported) == finding.key:
-                return shorten_middle(
-                    format_change(build_finding_fields(stored.document, reported)), _TEXT_LENGTH
-                )
-        return shorten_middle(finding.path, _TEXT_LENGTH)
+        history = self._context.load_history(update.stack).record
+        if not finding.type and (last := history.last_scan):
+            return shorten_middle(last.problem or "".join(last.gaps[:1]), _MESSAGE_LENGTH)
+        return (
+            ""
+            if update.change == "open"
+            else shorten_middle(self._format_change(history, finding), _TEXT_LENGTH)
+        )
+
+    def _format_change(self, history: FindingHistory, finding: TrackedFinding) -> str:
+        if stored := self._context.load_report(get_report_key(history, finding)):
+            for reported in stored.document.findings:
+                if stored.document.get_key(reported) == finding.key:
+                    return format_change(build_finding_fields(stored.document, reported))
+        return finding.path
 
     def _list_steps(self) -> list[str]:
         """List the commands. None reverts: `explain` knows what applies to each stack."""
-        command, steps = partial(format_cli_command, self._sources.deployment), []
+        command, steps = partial(format_cli_command, self._context.deployment), []
         first = self._groups[0][0] if self._groups else None
         if first and first.stack and first.cause.kind == "drift" and (finding := self._find(first)):
             finding_id = finding.get_id(first.stack)
@@ -245,10 +249,11 @@ class _GroupedAlert:
                 steps.append(f"Ignore this tag everywhere: {ignore}")
         if any(group[0].cause.kind in ("failed", "fleet", "account") for group in self._groups):
             steps.append(f"Check the deployment: {command('doctor')}")
+        account = self._context.topics[Route.TOPIC].split(":")[4]
         return [
             *steps,
             f"All open findings: {command('status')}",
-            f"Run these in account {self._sources.account}.",
+            f"Run these in account {account}.",
         ]
 
     def _build_update_fields(self, update: Update) -> dict[str, Any]:

@@ -29,7 +29,7 @@ def list_introduction(message: Message) -> list[str]:
         ]
     if message.grouping == "overflow" and (stack := updates[0].stack):
         return [
-            f"Account {stack.account} has more than {MESSAGES_PER_ACCOUNT} alerts at once. These are the rest."
+            f"Account {stack.account} has more than {MESSAGES_PER_ACCOUNT} alerts now. These are the rest."
         ]
     if message.interval is None:
         return []

@@ -86,7 +86,7 @@ class AlertSummary:
 
     @cached_property
     def unverified(self) -> list[TrackedFinding]:
-        """The open findings that the scan could not check, or that are due but outside its scope, most severe first."""
+        """The open findings that the scan could not check, or that are due but out of its scope."""
         findings = (*self.changes.listed, *self.changes.unchanged, *self.changes.deferred)
         unchecked = (
             f

@@ -1,4 +1,4 @@
-"""Where a sender finds what its messages are about."""
+"""Where a sender finds what its messages are about, and where it publishes them."""
 
 from __future__ import annotations
 
@@ -6,9 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from driftwarden.aws.clients import Clients
 from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import StoredRecord
+from driftwarden.notifications.causes import Route
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
@@ -23,23 +25,24 @@ class StoredReport(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class AlertSources:
-    """The names, links and loaders that rendering and recording need.
+class SenderContext:
+    """The topics, names and loaders of one sender.
 
     Attributes:
+        topics: The ARN of each route that exists. That of `TOPIC` is the shared topic.
+        owner_prefix: Starts the names of the owners' topics; "" if there are none.
         name: The fleet, listed stack or account, as a subject names it.
-        stack: The stack whose history is the sender's own record; None for any other sender.
-        account: The deployment's account, in which its commands run.
-        page: The fleet's status page, or the report of a listed stack.
         load_history: Returns a stack's history, or raises `PublishError`.
         load_report: Returns the report with this key or one that can stand in for it, or None.
+        page: The fleet's status page, or the report of a listed stack.
     """
 
-    name: str
-    stack: StackId | None = None
+    clients: Clients
+    topics: dict[Route, str]
+    owner_prefix: str
     deployment: str
-    account: str
-    page: ReportLocation | None
     redactor: Redactor
+    name: str
     load_history: Callable[[StackId], StoredRecord[FindingHistory]]
     load_report: Callable[[str], StoredReport | None]
+    page: ReportLocation | None = None
