@@ -135,16 +135,20 @@ def load_fleet_rows(
 ) -> tuple[list[StackRow], FleetReport | None]:
     """Return the rows of a fleet's stacks, and its previous report. Raises `PublishError` if S3 fails.
 
-    A large fleet has no memory for two versions of every finding. The outdated rows of the previous report
-    therefore keep only the findings that have unknown fields.
+    A large fleet has no memory for two versions of every row. The previous report therefore omits the rows
+    that are built again, unless they have unknown fields.
     """
-    cached = previous.stacks if (previous := reports.load(key, FleetReport)) else ()
-    results = StoredResults(reports)
-    current = results.select_current(cached)
-    for row in cached:
-        for findings in () if row.stack_id in current else (row.findings, row.suppressed):
-            findings[:] = [finding for finding in findings if finding.unknown_fields]
-    return results.collect_rows(stacks, current.values(), now, MAX_BYTES_PER_ACCOUNT), previous
+    previous, results = reports.load(key, FleetReport), StoredResults(reports)
+    if previous:
+        outdated = set(stacks).difference(results.select_current(previous.stacks))
+        kept = [row for row in previous.stacks if row.stack_id not in outdated or _has_unknown_fields(row)]
+        previous = previous.model_copy(update={"stacks": kept})
+    cached = previous.stacks if previous else ()
+    return results.collect_rows(stacks, cached, now, MAX_BYTES_PER_ACCOUNT), previous
+
+
+def _has_unknown_fields(row: StackRow) -> bool:
+    return bool(row.model_extra) or any(f.unknown_fields for f in (*row.findings, *row.suppressed))
 
 
 def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:

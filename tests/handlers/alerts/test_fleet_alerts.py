@@ -256,7 +256,7 @@ class TestFailures:
         fleet.subscribe("Shop1")
         sizes = [len(body) for key, body in fleet.account.objects.items() if key.startswith("findings/")]
         with monkeypatch.context() as patch:
-            patch.setattr("coordinate_fleet.summary.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
+            patch.setattr("driftwarden.fleet.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
             assert [alert["stack"] for alert in fleet.run()] == ["Shop1"]
             assert fleet.account.response["totals"]["notScanned"] == 1
         assert [alert["stack"] for alert in fleet.run()] == ["Shop0"]
