@@ -51,10 +51,11 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
     key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
     rows, previous = load_fleet_rows(bucket, key, members, now)
-    owners = (row.owner or members[row.stack_id].owner for row in rows)
     rows = [
-        row if owner == row.owner else row.model_copy(update={"owner": owner})
-        for row, owner in zip(rows, owners, strict=True)
+        row
+        if row.owner or not (owner := members[row.stack_id].owner)
+        else row.model_copy(update={"owner": owner})
+        for row in rows
     ]
     rows, waiting = flag_missed_scans(event, bucket, rows, members)
     # First, so that no other failure delays them.

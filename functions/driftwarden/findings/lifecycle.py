@@ -25,6 +25,7 @@ from driftwarden.findings.model import (
     FLAPPING_THRESHOLD,
     FLAPPING_WINDOW,
     FindingState,
+    Revisions,
     TrackedFinding,
 )
 from driftwarden.findings.moves import move_findings
@@ -334,6 +335,7 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
                 first_seen=origin.first_seen,
                 since=previous.get(key, finding).since,
                 who=origin.who if origin.digest == finding.digest else None,
+                revisions=Revisions(),
             )
     return sorted(findings.values(), key=lambda finding: finding.level.rank)[:MAX_TRACKED_FINDINGS]
 

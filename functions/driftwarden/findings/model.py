@@ -96,7 +96,7 @@ class ConfirmedValue:
     rule: str = ""
     reason: str = ""
     seen_at: Timestamp
-    key_fields: ClassVar[tuple[str, ...]] = ("revision",)
+    key_fields: ClassVar[tuple[str, ...]] = ("level",)
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 

@@ -42,9 +42,10 @@ def explain_alerts(
     reminded = {
         update.id: _explain_reminder(update, situation) for update in updates if update.change == "open"
     }
+    ids = {finding.key: finding.revisions.id for finding in history.findings}
     reasons: dict[str, tuple[TrackedFinding, str]] = {}
     for finding in (*history.open_findings, *history.suppressed, *history.findings):
-        key = finding.revisions.id
+        key = ids.get(finding.key, "")
         sentences = (
             *_explain_state(finding, history.sent.alerts.get(key)),
             waiting.get(key) or reminded.get(key),

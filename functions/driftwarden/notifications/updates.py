@@ -153,7 +153,8 @@ class _Comparison:
         hold = _find_hold(finding, sent)
         if has_news or revisions.pending_since or (sent is None and revisions.current):
             change: Change = "new"
-            if sent and sent.level and finding.state is not FindingState.NEW:
+            # A tag that returns is no spread: its end may have been sent without being recorded.
+            if sent and sent.level and (finding.state is not FindingState.NEW or cause.is_metadata):
                 change = "raised" if finding.level.rank < sent.level.rank else "changed"
             status = SentAlert(
                 revision=revisions.number,

@@ -11,9 +11,11 @@ from uuid import uuid4
 
 import pytest
 
+from coordinate_fleet.handler import handler as coordinate
 from tests.handlers.alerts.tool_estate import MemoryAccount
 
 PACKAGES = ("coordinate_fleet", "driftwarden", "scan_stack", "tests.handlers.alerts", "tests.support")
+_BATCH_WINDOW = timedelta(seconds=30)
 Alert = dict[str, Any]
 """The JSON body of an alert, with its `subject`, `text`, `attributes` and `topic`."""
 
@@ -29,9 +31,12 @@ class MemoryFleet:
     def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
         self.account = account
         self.table: dict[str, Any] = {"name": "all", "source": "cloudformation", "regions": ["us-east-1"]}
-        self.fields: dict[str, Any] = {"connections": {"changesQueue": "changes", "hasGate": True}}
+        self.fields: dict[str, Any] = {
+            "connections": {"changesQueue": "changes", "alertsQueue": "alerts", "hasGate": True}
+        }
         self._alerts: list[Alert] = []
         self._writes: list[tuple[datetime, dict[str, str]]] = []
+        self._queue: list[tuple[timedelta, str]] = []
         self._offset = timedelta(0)
         self._install_clock(monkeypatch)
         call = account.call
@@ -40,6 +45,11 @@ class MemoryFleet:
             response = call(operation, request)
             if operation == "LookupEvents":
                 return {"Events": [event for at, event in self._writes if at >= request["StartTime"]]}
+            if operation == "GetQueueUrl":
+                return {"QueueUrl": request["QueueName"]}
+            if operation == "SendMessage" and request["QueueUrl"] == "alerts":
+                delay = _BATCH_WINDOW + timedelta(seconds=request["DelaySeconds"])
+                self._queue.append((self._offset + delay, request["MessageBody"]))
             if operation == "Publish":
                 self._alerts.append(_parse_alert(request))
             return response
@@ -47,7 +57,14 @@ class MemoryFleet:
         monkeypatch.setattr(account, "call", intercept)
 
     def wait(self, hours: float) -> None:
-        self._offset += timedelta(hours=hours)
+        """Advance the clock, and serve the alerts queue as its messages become due."""
+        end = self._offset + timedelta(hours=hours)
+        while self._queue and (due := min(self._queue)[0]) <= end:
+            batch = [{"body": body} for at, body in self._queue if at <= due + _BATCH_WINDOW]
+            self._queue = [(at, body) for at, body in self._queue if at > due + _BATCH_WINDOW]
+            self._offset = max(self._offset, due)
+            coordinate({"Records": batch}, self.account._create_context())
+        self._offset = end
 
     def record_writes(self, **operations: str) -> None:
         """Add a call to event history for each service, so that a scheduled run reads that service."""
@@ -68,11 +85,12 @@ class MemoryFleet:
         self.account.run_fleet(fleet=self.table, executionInput=schedule, **self.fields)
         return self.receive_alerts()
 
-    def send_event(self, stack: str, logical_id: str) -> list[Alert]:
-        """Run the scan that a change event of a resource starts, and return the alerts."""
+    def send_event(self, stack: str, logical_id: str, seconds: float = 30) -> list[Alert]:
+        """Run the scan that a change event of a resource starts, wait, and return the alerts."""
         self.wait(1 / 3600)
         touched = [{"logicalId": logical_id, "at": (datetime.now(UTC) + self._offset).isoformat()}]
         self.scan(stack, touched=touched)
+        self.wait(seconds / 3600)
         return self.receive_alerts()
 
     def scan(self, stack: str, **fields: Any) -> None:

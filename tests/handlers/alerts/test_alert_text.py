@@ -58,7 +58,7 @@ def test_added_policy_shows_what_it_allows(stack: WatchedStack) -> None:
 
 def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
     stack.scan()
-    stack.wait(4)
+    stack.wait(24)
     alert, subject, email = scan(stack)
     assert (alert["repeat"], subject) == (
         True,
@@ -83,15 +83,15 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
             f"{medium}changed again: VisibilityTimeout changed from 30 to 6 (Queue)",
         ),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
-        ({}, {"fault": "GetQueueAttributes"}, "WARNING [incomplete] Shop us-east-1: Queue not compared"),
+        ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
         ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
     ):
         stack.live |= edit
         alert, sent, email = scan(stack, **event)
-        assert (sent, alert.get("severity")) == (subject, "medium" if "MEDIUM" in subject else None)
+        assert (sent, alert.get("severity", "info")) == (subject, subject.split()[0].lower())
         assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
     stack.deny_state()
-    assert scan(stack)[1] == "ERROR [failed] Shop us-east-1: the scan failed (access was denied)"
+    assert scan(stack)[1] == "HIGH [failed] Shop us-east-1: the scan failed (access was denied)"
 
 
 @pytest.mark.parametrize("is_known", [True, False])
@@ -178,9 +178,10 @@ def test_finding_that_only_an_upgrade_rates_higher_is_not_alerted_again(
     stack.scan()
     history = json.loads(stack.objects[key := stack.get_key(HISTORY)])
     (finding,) = history["findings"]
-    finding["level"] = finding["alerted"]["level"] = "medium"
+    (value,), (sent,) = finding["revisions"]["values"], history["sent"]["alerts"].values()
+    finding["level"] = value["level"] = sent["level"] = "medium"
     # No reminder is due yet for a medium finding, but one would be for a high one.
-    finding["last_alerted"] = format_timestamp(datetime.now(UTC) - timedelta(days=3))
+    sent["at"] = value["seenAt"] = format_timestamp(datetime.now(UTC) - timedelta(days=3))
     finding["release"] = finding["release"] if release is None else release
     stack.objects[key] = json.dumps(history).encode()
     assert [alert["kind"] for alert in stack.scan(only="Queue") + stack.scan() + stack.scan()] == kinds

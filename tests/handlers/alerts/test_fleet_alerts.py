@@ -1,13 +1,16 @@
-"""A fleet sends one message for each fact: groups, bursts, inventories and reminders."""
+"""A fleet sends one message for each fact: groups, events, inventories and reminders."""
 
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
 
+from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.errors import PublishError
+from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.handlers.alerts.memory_aws import ACCOUNT, _error
 from tests.handlers.alerts.memory_fleet import Alert, MemoryFleet
@@ -37,6 +40,11 @@ class Shops(MemoryFleet):
         for stack in stacks:
             entry = {"filterName": f"/{stack}", "filterPattern": "", "destinationArn": destination}
             self.account.get(stack, "Logs")["SubscriptionFilters"] = [entry]
+
+    def connect_topics(self) -> None:
+        """Give the fleet the topics `chat` and `urgent`."""
+        prefix = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
+        self.fields["connections"] |= {"chatTopicArn": f"{prefix}chat", "urgentTopicArn": f"{prefix}urgent"}
 
     def count_reminders(self, days: int) -> list[int]:
         """Run twice a day, and return the day of each reminder."""
@@ -75,7 +83,10 @@ class TestGrouping:
             == "CRITICAL [drift] all: an untrusted AWS account was added in 6 stacks of 1 account"
         )
         assert group["text"].count("destinationArn") == 1, "the stacks have the same value"
-        assert ("Shop0, us-east-1" in group["text"], "and 1 more stack." in group["text"]) == (True, True)
+        assert ("Shop0, us-east-1" in group["text"], "and 1 more stack: Shop5." in group["text"]) == (
+            True,
+            True,
+        )
         assert json.loads(group["attributes"]["stack"]) == STACKS
         assert (lone["stack"], lone["severity"], "grouping" in lone) == ("Shop1", "medium", False)
         assert all(text in lone["text"] for text in ("30 -> 5", "revert request", "Also open: 1 critical"))
@@ -142,24 +153,22 @@ class TestGrouping:
         first, rest = fleet.run()
         assert (first["stack"], rest["grouping"], rest["stackCount"]) == ("Shop1", "overflow", 2)
 
-    def test_invented_owners_do_not_multiply_messages(
-        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setattr("coordinate_fleet.alerts._OWNERS_PER_ACCOUNT", 2)
+    def test_owners_without_a_topic_share_a_message(self, fleet: Shops) -> None:
         fleet.table["owners"] = {name: name.lower() for name in STACKS}
         fleet.subscribe(*STACKS)
-        (alert,) = fleet.run()
-        assert json.loads(alert["attributes"]["owner"]) == [name.lower() for name in STACKS]
+        assert summarize(fleet.run()) == [("drift", "critical", 6)]
 
     def test_invented_owners_do_not_each_cost_a_request(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("coordinate_fleet.alerts._OWNERS_PER_ACCOUNT", 2)
-        monkeypatch.setattr("coordinate_fleet.alerts._TOPIC_LOOKUPS_PER_ACCOUNT", 5)
-        monkeypatch.setattr("coordinate_fleet.alerts.has_owner_topic", lambda *_: pytest.fail("looked up"))
+        looked_up = list[str]()
+        monkeypatch.setattr("coordinate_fleet.sender._OWNERS_PER_ACCOUNT", 2)
+        monkeypatch.setattr(
+            "coordinate_fleet.sender.has_owner_topic", lambda *args: looked_up.append(args[-1])
+        )
         fleet.table["owners"] = {name: name.lower() for name in STACKS}
         fleet.subscribe(*STACKS)
-        assert len(fleet.run()) == 1
+        assert (len(fleet.run()), len(looked_up)) == (1, 2)
 
     def test_chat_gets_the_message_and_the_event_bus_each_finding(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
@@ -192,8 +201,7 @@ class TestGrouping:
         fleet.fields["connections"] |= {"securityHub": True}
         fleet.account.fault = "BatchImportFindings"
         fleet.edit(*STACKS, VisibilityTimeout=5)
-        (alert,) = fleet.run()
-        assert {cause["kind"] for cause in alert["causes"]} == {"drift", "undelivered"}
+        assert sorted(summarize(fleet.run())) == [("drift", "medium", 6), ("undelivered", "medium", 6)]
         assert fleet.run() == []
 
     def test_rule_that_ignores_a_group_sends_only_its_own_alert(self, fleet: Shops) -> None:
@@ -247,7 +255,7 @@ class TestFailures:
     def test_history_that_cannot_be_saved_is_alerted_by_its_scan(self, fleet: Shops) -> None:
         fleet.subscribe(*STACKS)
         fleet.account.fault = f"PutObject findings/{ACCOUNT}/us-east-1/cfn.Shop0"
-        assert summarize(fleet.run()) == [("drift", "critical", 1), ("drift", "critical", 5)]
+        assert summarize(fleet.run())[:2] == [("drift", "critical", 1), ("drift", "critical", 5)]
 
     def test_oversized_history_is_flagged_and_delays_only_its_own_alert(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
@@ -257,9 +265,14 @@ class TestFailures:
         sizes = [len(body) for key, body in fleet.account.objects.items() if key.startswith("findings/")]
         with monkeypatch.context() as patch:
             patch.setattr("driftwarden.fleet.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
-            assert [alert["stack"] for alert in fleet.run()] == ["Shop1"]
+            drift, problem = fleet.run()
+            assert (drift["stack"], problem["severity"], "Shop0" in problem["text"]) == (
+                "Shop1",
+                "high",
+                True,
+            )
             assert fleet.account.response["totals"]["notScanned"] == 1
-        assert [alert["stack"] for alert in fleet.run()] == ["Shop0"]
+        assert [alert.get("stack", alert["change"]) for alert in fleet.run()] == ["Shop0", "resolved"]
 
     def test_failed_message_stays_due_after_its_stacks_leave_the_fleet(self, fleet: Shops) -> None:
         fleet.subscribe("Shop0", "Shop1")
@@ -267,7 +280,7 @@ class TestFailures:
         with pytest.raises(PublishError, match="not sent"):
             fleet.run()
         fleet.account.fault, fleet.table["include"] = "", ["Shop[!01]"]
-        assert summarize(fleet.run()) == [("fleet", "", 1), ("drift", "critical", 2)]
+        assert summarize(fleet.run()) == [("drift", "critical", 2), ("notice", "high", 0)]
 
     def test_one_failed_message_does_not_stop_the_others(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
@@ -285,82 +298,119 @@ class TestFailures:
         assert summarize(fleet.run()) == [("drift", "critical", 2)]
 
 
-class TestBursts:
+class TestEvents:
     def start_burst(self, fleet: Shops) -> None:
         fleet.subscribe(*STACKS[:5])
-        assert [len(fleet.send_event(stack, "Logs")) for stack in STACKS[:5]] == [1, 1, 1, 0, 0]
+        assert [len(fleet.send_event(stack, "Logs")) for stack in STACKS[:5]] == [1, 0, 0, 0, 0]
 
-    def test_next_run_sends_what_the_burst_held(self, fleet: Shops) -> None:
+    def test_more_of_a_cause_is_sent_five_minutes_after_its_first_alert(self, fleet: Shops) -> None:
         self.start_burst(fleet)
-        assert summarize(fleet.run(0.1, is_scheduled=True)) == [("drift", "critical", 2)]
+        fleet.wait(2 / 60)
+        assert fleet.receive_alerts() == []
+        fleet.wait(2 / 60)
+        assert (summarize(fleet.receive_alerts()), fleet.run()) == ([("drift", "critical", 4)], [])
 
-    def test_other_cause_and_other_critical_value_alert_at_once(self, fleet: Shops) -> None:
+    def test_run_does_not_wait(self, fleet: Shops) -> None:
+        self.start_burst(fleet)
+        assert summarize(fleet.run(0, is_scheduled=True)) == [("drift", "critical", 4)]
+        assert fleet.run() == []
+
+    def test_other_cause_does_not_wait(self, fleet: Shops) -> None:
         self.start_burst(fleet)
         fleet.edit("Shop4", Policy=PUBLIC)
+        (alert,) = fleet.send_event("Shop4", "Queue")
+        assert [f["logicalId"] for f in alert["findings"] if "update" in f] == ["Queue"]
+
+    def test_other_account_in_a_burst_is_named(self, fleet: Shops) -> None:
+        self.start_burst(fleet)
         fleet.subscribe("Shop5", destination=STRANGER)
-        assert [len(fleet.send_event("Shop4", "Queue")), len(fleet.send_event("Shop5", "Logs"))] == [1, 1]
+        (alert,) = fleet.send_event("Shop5", "Logs", seconds=300)
+        assert "Other accounts: 999988887777, 444455556666." in alert["text"]
 
-    def test_burst_with_a_value_for_each_stack_is_limited(self, fleet: Shops) -> None:
-        for number, stack in enumerate(STACKS):
-            fleet.subscribe(stack, destination=f"{ARCHIVE}{number}")
-        assert [len(fleet.send_event(stack, "Logs")) for stack in STACKS] == [1, 1, 1, 0, 0, 0]
-
-    def test_burst_does_not_hold_access_for_another_account(self, fleet: Shops) -> None:
-        for number, stack in enumerate(STACKS):
-            fleet.subscribe(stack, destination=f"{STRANGER if number > 3 else ARCHIVE}{number}")
-        assert [len(fleet.send_event(stack, "Logs")) for stack in STACKS] == [1, 1, 1, 0, 1, 0]
-
-    def test_each_resource_of_a_stack_counts_towards_the_burst(self, fleet: Shops) -> None:
-        queues = {f"Queue{number}": build_queue(f"queue-{number}") for number in range(5)}
-        fleet.account.deploy("Queues", **queues)
-        fleet.run()
-        counts = []
-        for name, timeout in zip(queues, (5, 5, 5, 5, 6), strict=True):
-            fleet.account.get("Queues", name)["VisibilityTimeout"] = timeout
-            counts.append(len(fleet.send_event("Queues", name)))
-        assert counts == [1, 1, 1, 0, 1], "another value is another change"
-
-    def test_burst_ends_after_a_quiet_hour(self, fleet: Shops) -> None:
-        fleet.subscribe(*STACKS)
-        counts = []
-        for stack, hours in zip(STACKS, (0, 0, 0, 0.7, 0.7, 1.1), strict=True):
-            fleet.wait(hours)
-            counts.append(len(fleet.send_event(stack, "Logs")))
-        assert counts == [1, 1, 1, 0, 0, 1]
-
-    def test_share_of_an_account_holds_no_critical_alert(
-        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setattr("driftwarden.notifications.bursts.STACKS_PER_ACCOUNT", 1)
-        fleet.edit("Shop0", "Shop1", VisibilityTimeout=5)
-        fleet.edit("Shop2", Policy=PUBLIC)
-        assert [len(fleet.send_event(stack, "Queue")) for stack in STACKS[:3]] == [1, 0, 1]
-
-    def test_held_edit_that_is_undone_before_the_run_is_still_reported(self, fleet: Shops) -> None:
+    def test_held_edit_that_is_undone_keeps_its_severity(self, fleet: Shops) -> None:
         self.start_burst(fleet)
         del fleet.account.get("Shop4", "Logs")["SubscriptionFilters"]
-        assert ("resolved", "Shop4") in [(alert["kind"], alert["stack"]) for alert in fleet.run()]
+        (alert,) = fleet.send_event("Shop4", "Logs")
+        assert alert["subject"].startswith("CRITICAL [ended] Shop4 us-east-1: has ended: ")
+        assert all(text in alert["text"] for text in ("444455556666", "It has ended: the live value matches"))
+        assert summarize(fleet.run()) == [("drift", "critical", 3)]
 
-    @pytest.mark.parametrize("fault", ["GetObject fleets/all/bursts", "PutObject fleets/all/bursts"])
-    def test_alert_is_sent_if_the_count_is_unavailable(self, fleet: Shops, fault: str) -> None:
+    def test_held_edit_that_becomes_harmless_keeps_its_severity(self, fleet: Shops) -> None:
+        self.start_burst(fleet)
+        fleet.subscribe("Shop4", destination=f"arn:aws:logs:us-east-1:{ACCOUNT}:destination:own")
+        (alert,) = fleet.send_event("Shop4", "Logs")
+        assert (alert["severity"], alert["transient"][0]["reason"]) == ("critical", "the value changed again")
+
+    @pytest.mark.parametrize("fault", ["GetObject fleets/all/alerts", "PutObject fleets/all/alerts"])
+    def test_alert_is_sent_if_the_record_of_the_fleet_is_unavailable(self, fleet: Shops, fault: str) -> None:
         fleet.account.fault = fault
         fleet.edit("Shop0", VisibilityTimeout=5)
-        assert len(fleet.send_event("Shop0", "Queue")) == 1
+        with pytest.raises(PublishError):
+            fleet.send_event("Shop0", "Queue")
+        assert len(fleet.receive_alerts()) == 1
+
+    def test_next_run_sends_what_could_not_be_queued(self, fleet: Shops) -> None:
+        fleet.account.fault = "SendMessage"
+        fleet.edit("Shop0", Policy=PUBLIC)
+        assert fleet.send_event("Shop0", "Queue", seconds=600) == []
+        assert summarize(fleet.run(is_scheduled=True)) == [("drift", "critical", 1)]
+
+    def test_request_waits_while_another_delivery_is_running(
+        self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        call, during = fleet.account.call, list[list[Alert]]()
+
+        def interleave(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+            if operation == "Publish" and not during:
+                during.append([])
+                fleet.edit("Shop1", VisibilityTimeout=5)
+                during.append(fleet.send_event("Shop1", "Queue"))
+            return call(operation, request)
+
+        monkeypatch.setattr(fleet.account, "call", interleave)
+        fleet.edit("Shop0", Policy=PUBLIC)
+        alerts = fleet.send_event("Shop0", "Queue", seconds=180)
+        assert (during, [alert["stack"] for alert in alerts], fleet.run()) == (
+            [[], []],
+            ["Shop0", "Shop1"],
+            [],
+        )
+
+    def test_rule_change_that_an_event_scan_reads_is_sent_without_a_run(self, fleet: Shops) -> None:
+        fleet.account.objects["ignore.toml"] = RULE
+        assert summarize(fleet.send_event("Shop0", "Queue")) == [("notice", "critical", 1)]
+
+    @pytest.mark.parametrize(
+        "body", ["{", "[]", '{"fleet": "other"}', '{"fleet": "all", "stacks": ["x", "1/2/3"]}']
+    )
+    def test_invalid_request_sends_nothing(self, fleet: Shops, body: str) -> None:
+        coordinate({"Records": [{"body": body}]}, fleet.account._create_context())
+        assert fleet.receive_alerts() == []
 
     @pytest.mark.slow
-    def test_one_change_to_200_stacks(self, new_fleet: Shops) -> None:
+    def test_one_change_to_200_stacks(self, new_fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
         names = [f"Store{number}" for number in range(200)]
         for name in names:
             new_fleet.account.deploy(name, Queue=build_queue(name))
         assert new_fleet.run() == []
         new_fleet.edit(*names, VisibilityTimeout=5)
         assert summarize(new_fleet.run()) == [("drift", "medium", 200)]
-        new_fleet.edit(*names, Policy=PUBLIC)
+        monkeypatch.setenv("OWNER_TOPICS", "alerts-")
+        new_fleet.table["owners"] = {f"Store*{digit}": f"team{digit}" for digit in range(5)}
+        new_fleet.connect_topics()
+        new_fleet.run()
         alerts = []
-        for part in (names[:100], names[100:]):
-            alerts += [alert for name in part for alert in new_fleet.send_event(name, "Queue")]
-            alerts += new_fleet.run(0.1, is_scheduled=True)
-        assert (len(alerts) <= 5, sum(count for _, _, count in summarize(alerts))) == (True, 200)
+        for number, name in enumerate(names):
+            policy = PUBLIC.replace('"*"', json.dumps({"AWS": f"arn:aws:iam::9999{number:08}:root"}), 1)
+            new_fleet.edit(name, Policy=policy)
+            alerts += new_fleet.send_event(name, "Queue", seconds=2)
+        by_topic = group_by([*alerts, *new_fleet.run(is_scheduled=True)], lambda alert: alert["topic"])
+        assert (len(by_topic), max(map(len, by_topic.values())) <= 4) == (8, True)
+        urgent = " ".join(alert["text"] for alert in by_topic["urgent"])
+        assert (set(re.findall(r"Store\d+", urgent)), {a["severity"] for a in by_topic["urgent"]}) == (
+            set(names),
+            {"critical"},
+        )
 
 
 class TestInventory:

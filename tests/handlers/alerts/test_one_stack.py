@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import json
-from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -12,7 +11,6 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.explain_stack import explain_stack
 from driftwarden.core.errors import DeploymentNotFound, UsageError
-from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment import (
     Deployment,
@@ -93,31 +91,30 @@ def shops(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> Shops:
 
 
 class TestScan:
-    def test_status_changes_at_once_and_the_next_run_alerts_once(self, shops: Shops) -> None:
+    def test_status_changes_at_once_and_the_fleet_alerts_once(self, shops: Shops) -> None:
         for value, rows, kind in ((5, ["open"], "drift"), (30, [], "resolved")):
             shops.edit("Shop1", VisibilityTimeout=value)
             shops.wait(0.01)
             result = invoke("scan", "Shop1")
-            assert (result.status, "The next run of fleet all announces the change" in result.out) == (
-                len(rows),
-                True,
-            )
+            assert (result.status, "Fleet all announces the change" in result.out) == (len(rows), True)
             assert (list_rows("Shop1"), shops.receive_alerts()) == (rows, [])
-            assert [alert["kind"] for alert in shops.run(is_scheduled=True)] == [kind]
+            shops.wait(1 / 60)
+            assert [alert["kind"] for alert in shops.receive_alerts()] == [kind]
             assert "No new alert" in invoke("scan", "Shop1").out
             assert shops.run() == []
 
-    def test_critical_finding_alerts_before_it_can_be_undone(self, shops: Shops) -> None:
+    def test_critical_finding_alerts_although_it_is_undone(self, shops: Shops) -> None:
         shops.edit("Shop1", Policy=PUBLIC)
-        assert "An alert was sent" in invoke("scan", "Shop1").out
+        invoke("scan", "Shop1")
         del shops.account.get("Shop1", "Queue")["Policy"]
-        assert [alert["kind"] for alert in shops.run()] == ["drift", "resolved"]
+        invoke("scan", "Shop1")
+        assert [(alert["kind"], alert["severity"]) for alert in shops.run()] == [("ended", "critical")]
 
-    def test_critical_finding_in_many_stacks_is_a_burst(self, shops: Shops) -> None:
+    def test_critical_finding_in_many_stacks_is_one_alert(self, shops: Shops) -> None:
         shops.subscribe(*STACKS)
         for stack in STACKS:
             invoke("scan", stack)
-        assert [alert.get("stackCount", 1) for alert in shops.run()] == [1, 1, 1, 3]
+        assert [alert["stackCount"] for alert in shops.run()] == [6]
 
     def test_pattern_scans_each_match(self, shops: Shops) -> None:
         assert shops
@@ -168,7 +165,7 @@ class TestFleetStack:
         assert "Nothing was found" in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=5)
         invoke("scan", "Shop1")
-        assert "The alert waits for the next run of fleet all." in explain("Shop1")
+        assert "is sent by the next run of fleet all at the latest." in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=30, Policy=PUBLIC)
         shops.run()
         text = explain("Shop1")
@@ -182,9 +179,20 @@ class TestFleetStack:
     def test_burst_is_held_and_then_grouped(self, shops: Shops) -> None:
         shops.subscribe(*STACKS)
         held = [stack for stack in STACKS if not shops.send_event(stack, "Logs")]
-        assert "held to group it" in explain(held[0])
+        assert "held, because the same cause was just sent" in explain(held[0])
         shops.run()
         assert "with other findings" in explain(held[0])
+
+    def test_event_that_waits_for_the_next_run_is_named(self, shops: Shops) -> None:
+        for _ in range(3):
+            shops.send_event("Shop1", "Logs")
+        shops.edit("Shop1", Policy=PUBLIC)
+        assert shops.send_event("Shop1", "Queue") == []
+        text = explain("Shop1")
+        assert ("wait for the next scheduled scan" in text, "nothing to alert" in text) == (True, False)
+        shops.record_writes(sqs="SetQueueAttributes")
+        assert len(shops.run(is_scheduled=True)) == 1
+        assert "was not scanned" not in explain("Shop1")
 
     def test_reported_addition_does_not_count_as_drift(self, shops: Shops) -> None:
         shops.fields["undeclared"] = "report"
@@ -236,12 +244,11 @@ class TestListedStack:
         assert stack
         deploy(monkeypatch, LISTED)
 
-    def test_reminder_is_sent_after_the_time_that_is_shown(self, stack: WatchedStack) -> None:
+    def test_reminder_is_sent_as_often_as_is_shown(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1
         stack.scan()
-        alerted = parse_timestamp(json.loads(stack.objects[HISTORY])["findings"][0]["lastAlerted"])
-        assert f"first scan after {format_timestamp(alerted + timedelta(hours=4))}." in explain("Shop")
-        stack.wait(4.01)
+        assert "It is in the daily reminder." in explain("Shop")
+        stack.wait(24.01)
         assert "Next scan: overdue" in explain("Shop")
         assert stack.scan()
 

@@ -97,8 +97,8 @@ def test_message_goes_to_the_default_topic_and_chat(
     )
     stacks.objects[IGNORE_FILE] = IGNORE_GROUP
     stacks.scan(owner="shop")
-    email, chat = published
-    assert [request["TopicArn"].rpartition(":")[2] for request in published] == ["alerts", "chat"]
+    chat, email = published
+    assert [request["TopicArn"].rpartition(":")[2] for request in published] == ["chat", "alerts"]
     assert email["Subject"] == "CRITICAL [notice] rule file: rules changed"
     attributes = {name: item["StringValue"] for name, item in email["MessageAttributes"].items()}
     assert attributes.items() >= {"kind": "notice", "severity": "critical", "repeat": "false"}.items()
@@ -167,7 +167,7 @@ def test_rule_that_is_removed_before_anyone_subscribes_is_announced(
 def test_change_is_sent_again_if_its_sender_did_not_finish(stacks: WatchedStack) -> None:
     stacks.objects[IGNORE_FILE] = IGNORE_GROUP
     assert (summarize(stacks.scan(fault="late PutObject rules/")), scan_all(stacks)) == (NEW_RULE, [])
-    record = json.loads(stacks.objects[RECORD]) | {"sendingSince": "2020-01-01T00:00:00Z"}
+    record = json.loads(stacks.objects[RECORD]) | {"sent": {"claimedAt": "2020-01-01T00:00:00Z"}}
     stacks.objects[RECORD] = json.dumps(record).encode()
     assert scan_all(stacks) == NEW_RULE
 

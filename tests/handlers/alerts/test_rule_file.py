@@ -119,7 +119,7 @@ class TestExclusions:
         del fleet.account.api.stacks["Shop0"]
         assert fleet.run() == []
         del fleet.account.objects[FILE]
-        assert [alert["kind"] for alert in fleet.run()] == ["notice", "fleet"]
+        assert [alert["kind"] for alert in fleet.run()] == ["notice", "destroyed"]
 
     @pytest.mark.parametrize(
         ("patterns", "excluded"),
@@ -206,7 +206,7 @@ def test_only_longer_reminder_intervals_are_announced(
     stack.objects[FILE] = b'[reminders]\nhigh = "1h"\ncritical = "2d"\n'
     stack.wait(5)
     (alert,) = stack.scan() + stack.scan()
-    assert alert["severity"] == "high" and list_messages([alert])[0].endswith("from 4 to 48 hours")
+    assert alert["severity"] == "high" and list_messages([alert])[0].endswith("from 24 to 48 hours")
 
 
 class TestRulesCommands:

@@ -11,7 +11,6 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
-from tests.handlers.alerts.test_fleet_alerts import STACKS, Shops, fleet, new_fleet
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -30,8 +29,6 @@ from tests.handlers.stored_objects import (
     record_objects,
 )
 from tests.support.cli import invoke_cli_without_capsys
-
-__all__ = ["fleet", "new_fleet"]
 
 SOURCES = [WatchedStack, WatchedCloudFormationStack]
 EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
@@ -203,14 +200,3 @@ def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStac
     assert stack.scan() == []
     (finding,) = json.loads(stack.objects[LATEST])["findings"]
     assert finding["suppression"]["reason"] == "being migrated"
-
-
-def test_burst_record_keeps_unknown_fields(fleet: Shops) -> None:
-    key, objects = "fleets/all/bursts.json", fleet.account.objects
-    fleet.subscribe(*STACKS)
-    fleet.send_event("Shop0", "Logs")
-    record_objects("burst", {key: objects[key]})
-    before = objects[key] = add_unknown_fields(BurstRecord.parse(objects[key])).to_json_bytes()
-    fleet.send_event("Shop1", "Logs")
-    assert b"Shop1" in objects[key]
-    assert objects[key].decode().count(UNKNOWN_FIELD) == before.decode().count(UNKNOWN_FIELD)
