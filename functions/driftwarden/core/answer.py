@@ -21,11 +21,6 @@ class Answer:
     awaits_deployment: bool = False
 
     @classmethod
-    def from_bool(cls, value: bool) -> Answer:
-        """Return yes or no."""
-        return YES if value else NO
-
-    @classmethod
     def no(cls, reason: str) -> Answer:
         """Return no, with a reason."""
         return cls("no", reason)

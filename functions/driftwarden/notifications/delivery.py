@@ -89,7 +89,7 @@ def deliver_shared(
 ) -> DeliveryOutcome[R]:
     """Deliver what is due in the record of a rule file or an account, which many senders share."""
     record, now = stored.record, situation.now
-    decision = decide(list_updates(record, now), record.sent, situation)
+    decision = decide(list_updates(record, now), record.sent, replace(situation, routes=context.topics))
     is_due = decision.messages or decision.silent or record.sent.chat_retries
     if not is_due or not (claimed := claim_record(stored, now)):
         return DeliveryOutcome(scope=stored)
@@ -127,13 +127,14 @@ class _Delivery(Generic[R]):
     def __init__(self, outcome: DeliveryOutcome[R], context: SenderContext, now: str) -> None:
         self.outcome = outcome
         self._context, self._now = context, now
-        self._in_chat: set[int] = set()
-        self._chat_failures: list[tuple[Message | None, str]] = []
+        self._in_chat: set[Update] = set()
+        self._has_chat_subscriber = False
+        self._chat_failures: list[tuple[str, Sequence[Update]]] = []
         self._chat_error: str | None = None
 
     def publish(self, messages: Sequence[Message]) -> None:
         for text in self.outcome.scope.record.sent.chat_retries if Route.CHAT in self._context.topics else ():
-            self._post_to_chat(None, text)
+            self._post_to_chat(text)
         for message in messages:
             with self._collect_errors():
                 self._publish(message)
@@ -146,7 +147,7 @@ class _Delivery(Generic[R]):
 
         context, alert = self._context, render_alert(message, self.outcome.scope.record, self._context)
         if message.route is Route.CHAT:
-            self._post_to_chat(message, render_chat_message(alert))
+            self._post_to_chat(render_chat_message(alert), message.updates)
             return
         if message.route is Route.URGENT:
             publish_notification(context.clients, context.topics[Route.URGENT], alert)
@@ -156,34 +157,32 @@ class _Delivery(Generic[R]):
                     context.clients, context.topics[Route.TOPIC], alert, message.owner, context.owner_prefix
                 )
             except NoSubscriber:
-                # Otherwise every delivery would repeat the alert in chat.
-                if not self._in_chat or not self._in_chat.issuperset(map(id, message.updates)):
+                # Chat has the alert. If it stayed due, every delivery would repeat it there.
+                if not (self._has_chat_subscriber and self._in_chat.issuperset(message.updates)):
                     raise
         self.outcome.sent.append(message)
 
-    def _post_to_chat(self, message: Message | None, text: str) -> None:
+    def _post_to_chat(self, text: str, updates: Sequence[Update] = ()) -> None:
         from driftwarden.notifications.sinks.sns import publish_to_chat
 
         with self._collect_errors(is_reported=True) as failures:
-            if publish_to_chat(self._context.clients, self._context.topics[Route.CHAT], text) and message:
-                self._in_chat.update((id(message), *map(id, message.updates)))
+            if publish_to_chat(self._context.clients, self._context.topics[Route.CHAT], text):
+                self._has_chat_subscriber = True
+                self._in_chat.update(updates)
         if failures:
-            self._chat_failures.append((message, text))
+            self._chat_failures.append((text, updates))
         self._chat_error = self.outcome.errors[-1] if failures else self._chat_error or ""
 
     def record(self, decision: Decision) -> None:
-        sent: list[tuple[Update, str]] = [
-            (u, message.grouping) for message in self.outcome.sent for u in message.updates
+        sent = [
+            (update, str(message.grouping)) for message in self.outcome.sent for update in message.updates
         ]
         sent += ((update, update.status.grouping) for update in decision.silent)
-        delivered = {id(update) for update, _ in sent}
-        failed = [
-            u
-            for m in decision.messages
-            if m.route is not Route.CHAT
-            for u in m.updates
-            if id(u) not in delivered
-        ]
+        delivered = {update for update, _ in sent}
+        required = (
+            u for message in decision.messages if message.route is not Route.CHAT for u in message.updates
+        )
+        failed = [update for update in required if update not in delivered]
         self.outcome.unsent.update(update.stack for update in failed if update.stack)
         scope = self.outcome.scope.record
         own = scope.stack_id if isinstance(scope, FindingHistory) else None
@@ -192,11 +191,7 @@ class _Delivery(Generic[R]):
             (pair for pair in sent if pair[0].change != "open"), lambda pair: pair[0].stack or own
         )
         # Chat gets a message again anyway if its updates stay due.
-        retries = [
-            text
-            for message, text in self._chat_failures
-            if not (message and message.updates) or not delivered.isdisjoint(map(id, message.updates))
-        ]
+        retries = [text for text, about in self._chat_failures if not about or delivered.intersection(about)]
 
         def record_stack(stack: StackId) -> None:
             with self._collect_errors() as failures:

@@ -25,6 +25,7 @@ NOTICE_WINDOW: Final = timedelta(hours=1)
 _NOTICE_MESSAGES: Final = 10
 """Messages about one rule file within `NOTICE_WINDOW`."""
 _WAITS: Final = (Hold.DEPLOY, Hold.OTHER_DEPLOY, Hold.FLAPPING)
+_LEVELS: Final = {level.value: level for level in SeverityLevel}
 
 OpenItem: TypeAlias = tuple[str, str, str]
 """The owner, the `Update.period` and the time of the last alert of something that is still open."""
@@ -61,9 +62,8 @@ class Situation:
 
     def get_interval(self, period: str) -> timedelta:
         """Return the time between the reminders of an `Update.period`."""
-        if period not in set(SeverityLevel):
-            return WEEK
-        return self.reminders.get(SeverityLevel(period), REMINDER_INTERVALS[SeverityLevel(period)])
+        level = _LEVELS.get(period)
+        return self.reminders.get(level, REMINDER_INTERVALS[level]) if level else WEEK
 
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every-scan` for an update's severity."""
@@ -117,25 +117,27 @@ def find_due_reminders(
     items: Iterable[OpenItem], sent: SentRecord, situation: Situation
 ) -> dict[str, timedelta]:
     """Return the longest due reminder interval of each owner. By default, an owner gets at most one a day."""
-    # Runs do not start at exact times.
-    tolerance, now = timedelta(minutes=min(situation.interval_minutes, 24 * 60) / 2), situation.now
     counts = ((owner, WEEKLY, counted.since) for owner, counted in sent.counts.items())
     due: dict[str, timedelta] = {}
     for owner, period, alerted_at in {*items, *counts}:
-        interval, times = situation.get_interval(period), sent.reminders.get(owner, {})
-        is_free = all(
-            has_elapsed(
-                at,
-                now,
-                (interval if int(covered) >= interval.total_seconds() else min(interval, DAY)) - tolerance,
-            )
-            for covered, at in times.items()
-            if interval > tolerance
-        )
+        interval = situation.get_interval(period)
+        # Between runs, only a listed stack with `every-scan` is reminded.
         is_allowed = situation.is_run or not (interval or situation.fleet)
-        if is_allowed and is_free and has_elapsed(alerted_at, now, interval):
+        is_old = has_elapsed(alerted_at, situation.now, interval)
+        if is_allowed and is_old and not _was_reminded(sent.reminders.get(owner, {}), interval, situation):
             due[owner] = max(interval, due.get(owner, interval))
     return due
+
+
+def _was_reminded(times: Mapping[str, str], interval: timedelta, situation: Situation) -> bool:
+    """Return whether an owner had a reminder of this interval within it, or any reminder within a day."""
+    # Runs do not start at exact times.
+    tolerance = min(timedelta(minutes=situation.interval_minutes), DAY) / 2
+    for seconds, at in times.items() if interval > tolerance else ():
+        wait = interval if int(seconds) >= interval.total_seconds() else min(interval, DAY)
+        if not has_elapsed(at, situation.now, wait - tolerance):
+            return True
+    return False
 
 
 class _Rules:
@@ -218,7 +220,8 @@ def _build_messages(
         if not situation.fleet and reminders and reminders[0].updates:
             yield from _join_reminder(route, news, reminders[0])
             continue
-        for owner, own in group_by(news, lambda u: u.owner if route is Route.TOPIC else "").items():  # noqa: B023
+        by_owner = group_by(news, lambda update: update.owner) if route is Route.TOPIC else {"": news}
+        for owner, own in by_owner.items():
             yield from _group_news(route, owner, own, situation)
         yield from (replace(reminder, route=route) for reminder in reminders)
 

@@ -69,10 +69,8 @@ def record_messages(
     for update in silent:
         is_deleted = update.cause.kind == "destroyed"
         if is_deleted or (update.status.grouping == "reminder" and update.cause.kind == "ended"):
-            old, name = (
-                counts.get(update.owner) or ReminderCounts(since=now),
-                "deleted" if is_deleted else "ended",
-            )
+            old = counts.get(update.owner) or ReminderCounts(since=now)
+            name = "deleted" if is_deleted else "ended"
             counts[update.owner] = old.model_copy(update={name: getattr(old, name) + 1})
     causes = {update.cause for update in updates if update.change != "open"}
     times = [at for at in sent.notice_times if not has_elapsed(at, now, NOTICE_WINDOW)]

@@ -1,1 +1,1 @@
-"""Builds the SNS alert for a scan."""
+"""Renders a message as an alert for email, JSON subscribers and chat."""
