@@ -2,28 +2,27 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Any
 
-from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.alert_policy import find_alertable_changes
 from driftwarden.findings.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model import FindingEnd, FindingState
-from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.store import load_history
+from driftwarden.notifications.alert.changes import collect_changes
 from driftwarden.notifications.alert.message import Alert, AlertContext, build_alert
-from driftwarden.notifications.publisher import PublishResult, ReportPublisher
+from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.s3 import ReportBucket
 
 
 def build_first_alert(document: ScanReport, **context: Any) -> Alert:
     """Build the alert of a stack without a history. `context` has the other fields of `AlertContext`."""
     history = apply_scan(FindingHistory(stack=document.stack, region=document.region), ScanEvidence(document))
-    changes = find_alertable_changes(history, document.finished_at)
+    now = document.finished_at
+    messages = decide(list_updates(history, now), history.sent, Situation(now=now)).messages
+    changes = collect_changes(history, [u for message in messages for u in message.updates], document)
     return build_alert(document, AlertContext(changes=changes, **context))
 
 
@@ -39,13 +38,3 @@ def assume_ends(document: ScanReport, history: FindingHistory) -> ScanInputs:
         )
     }
     return ScanInputs(ends=ends)
-
-
-def publish_report(
-    publisher: ReportPublisher, bucket: ReportBucket, document: ScanReport, *options: Any, **more: Any
-) -> PublishResult:
-    """Publish a report with the inputs of `assume_ends`."""
-    inputs = None
-    with suppress(PublishError):
-        inputs = assume_ends(document, load_history(bucket, document.stack_id).record)
-    return publisher.publish(document, *options, inputs=inputs, **more)

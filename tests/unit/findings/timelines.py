@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import NotComparedCause, Outcome, StateOrigin
-from driftwarden.findings.alert_policy import (
-    AlertableChanges,
-    find_alertable_changes,
-    mark_sending,
-    mark_sent,
-    track_deferral,
-)
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.notifications.alert.changes import AlertableChanges, collect_changes
+from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.recording import record_messages, record_updates
+from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from tests.support.alerts import assume_ends
 from tests.support.report_builders import ScannedResource, make_resource
@@ -27,6 +24,13 @@ from tests.support.report_builders import ScannedResource, make_resource
 Factory = Callable[..., Any]
 START = datetime(2026, 3, 1, tzinfo=UTC)
 HOUR = timedelta(hours=1)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ScanAlert(AlertableChanges):
+    """Whether a listed stack's scan has an alert, and what it says."""
+
+    is_alert_due: bool
 
 
 @dataclass
@@ -44,7 +48,7 @@ class ScanTimeline:
         alert_fails: bool = False,
         scope: tuple[str, ...] = (),
         **more: Any,
-    ) -> AlertableChanges:
+    ) -> ScanAlert:
         """Apply a scan, limited to `scope` if given, and return its alertable changes."""
         self.now += after
         etag = more.pop("etag", "e1")
@@ -54,18 +58,24 @@ class ScanTimeline:
             document = document.model_copy(update={"scanned_resources": list(scope)})
         return self.apply(document, alert_fails=alert_fails)
 
-    def apply(self, document: ScanReport, *, alert_fails: bool = False) -> AlertableChanges:
+    def apply(self, document: ScanReport, *, alert_fails: bool = False) -> ScanAlert:
         evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
         history = apply_scan(self.history, evidence)
-        changes = find_alertable_changes(
-            history, now, deploying=bool(document.during_deployment), is_in_scope=evidence.is_in_scope
+        situation = Situation(now=now, is_run=not document.is_partial)
+        decision = decide(list_updates(history, now), history.sent, situation)
+        assert len(decision.messages) <= 1, "a listed stack has one alert for each scan"
+        changes = collect_changes(history, [u for m in decision.messages for u in m.updates], document)
+        sent = [] if alert_fails else decision.messages
+        updates = [(update, message.grouping) for message in sent for update in message.updates]
+        updates += [(update, update.status.grouping) for update in decision.silent]
+        news = [pair for pair in updates if pair[0].change != "open"]
+        history = record_updates(history, news, {update.id for update in decision.held})
+        history = history.model_copy(
+            update={"sent": record_messages(history.sent, sent, decision.silent, now)}
         )
-        history = track_deferral(history, changes, is_partial=document.is_partial)
-        if changes.is_alert_due:
-            history = mark_sending(history, changes, "scan")
-            history = history if alert_fails else mark_sent(history, changes, "scan", now)
         self.history = FindingHistory.parse(history.to_json_bytes())
-        return changes
+        groups = {field.name: getattr(changes, field.name) for field in fields(changes)}
+        return ScanAlert(is_alert_due=bool(decision.messages), **groups)
 
     @property
     def states(self) -> dict[str, str]:
