@@ -30,7 +30,8 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         raise DriftwardenError("; ".join((redactor.sanitize_text(message), *errors)))
     if has_failed:
         raise PublishError("; ".join(errors))
-    is_open = any(finding.is_drift and finding.revisions.current for finding in history.open_findings)
+    scanned = (finding for finding in history.open_findings if document.covers(finding.logical_id))
+    is_open = any(finding.is_drift and finding.revisions.current for finding in scanned)
     response = {
         "stack": document.stack,
         "region": document.region,
