@@ -1,0 +1,308 @@
+"""Which messages are due, for a fleet whose facts change step by step."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from typing import Any, Final, TypeVar
+
+import pytest
+
+from driftwarden.core.answer import Answer
+from driftwarden.core.errors import StateNotFound
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import Severity, SeverityLevel, StackId, StackRef, StateOrigin
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.facts import FactRecord, Problem
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.fleet.alert_state import AlertState
+from driftwarden.notifications.causes import Hold, Route, Update
+from driftwarden.notifications.policy import DAY, WEEK, Decision, Situation, decide
+from driftwarden.notifications.recording import record_messages, record_updates
+from driftwarden.notifications.updates import list_updates
+from driftwarden.reports.builder import build_failure_report, build_scan_report
+from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.secrets.redact import Redactor
+from tests.support.alerts import assume_ends
+from tests.support.report_builders import ScannedResource, make_report
+from tests.support.report_fixtures import make_scan_metadata
+from tests.unit.findings.timelines import HOUR, START, make_clean, make_critical, make_drifted, make_unread
+
+R = TypeVar("R", bound=FactRecord)
+
+MINUTE: Final = timedelta(minutes=1)
+STACKS: Final = {name: StackId("111122223333", "us-east-1", name) for name in "AB"}
+
+
+def change_difference(resource: ScannedResource, **fields: Any) -> ScannedResource:
+    return replace(resource, changes=(replace(resource.changes[0], **fields),))
+
+
+CLEAN, MEDIUM, CRITICAL, UNREAD = make_clean(), make_drifted(), make_critical(), make_unread()
+CLOSED_URL: Final = make_clean("Url")
+HIGH: Final = change_difference(MEDIUM, severity=Severity(level=SeverityLevel.HIGH, reason="", rule=""))
+TAG: Final = make_drifted(path="Tags.Team", aws="shop")
+DELETED, FAILED = StateNotFound("There is no state."), KeyError()
+LOST_REGION: Final = Problem(
+    key="region",
+    kind="fleet",
+    severity=SeverityLevel.HIGH,
+    summary="watched stacks can no longer be listed",
+    message="Denied.",
+    is_lost_watch=True,
+    since=format_timestamp(START),
+)
+NEW_REGION: Final = LOST_REGION.model_copy(update={"severity": SeverityLevel.MEDIUM, "is_lost_watch": False})
+DEPLOYING: Final = Answer.unknown("Another stack is being deployed.", awaits_deployment=True)
+EVENT: Final = {"is_run": False}
+URGENT: Final = {"routes": (Route.URGENT,)}
+LOCKED: Final = {"during_deployment": "the stack is locked"}
+
+
+@dataclass(frozen=True)
+class Step:
+    """What happens `after` the previous step, and the `expected` lines of `format_decision`.
+
+    Attributes:
+        scans: The one resource of each scanned stack, or the error that stops its scan.
+        report: More fields of those scans' reports.
+        problems: All that discovery finds.
+        situation: Fields of `Situation`.
+        is_sent: False if the sender stops before it publishes.
+    """
+
+    scans: Mapping[str, ScannedResource | Exception]
+    expected: Sequence[str] = ()
+    after: timedelta = HOUR
+    report: Mapping[str, Any] = field(default_factory=dict)
+    problems: Sequence[Problem] = ()
+    notices: Sequence[Notice] = ()
+    situation: Mapping[str, Any] = field(default_factory=dict)
+    is_sent: bool = True
+
+
+def make_notice_step(number: int, expected: str) -> Step:
+    return Step({}, [expected], MINUTE, notices=[Notice(kind="coverageLost", message=str(number))])
+
+
+CASES: Final[dict[str, list[Step]]] = {
+    "a new, changed or raised finding is sent once": [
+        Step({"A": MEDIUM}, ["topic: A new medium"]),
+        Step({"A": MEDIUM}),
+        Step({"A": HIGH}, ["topic: A raised high"]),
+        Step({"A": change_difference(HIGH, live=90)}, ["topic: A changed high"]),
+        Step({"A": CLEAN}, ["topic: A ended high"]),
+        Step({"A": CLEAN}),
+    ],
+    "stacks with one cause share a message": [
+        Step({"A": MEDIUM, "B": MEDIUM}, ["topic cause: A new medium, B new medium"]),
+    ],
+    "after an event, more of the same cause waits five minutes": [
+        Step({"A": CLEAN, "B": CLEAN}),
+        Step({"A": CRITICAL}, ["topic: A new critical"], situation=EVENT),
+        Step({"B": CRITICAL}, ["held SAME_CAUSE: B new critical"], 4 * MINUTE, situation=EVENT),
+        Step({}, ["topic: B new critical"], MINUTE, situation=EVENT),
+    ],
+    "a finding that ended before it was sent keeps its severity": [
+        Step({"A": CRITICAL}, ["topic: A new critical"], is_sent=False),
+        Step({"A": CLOSED_URL}, ["topic: A transient critical"]),
+        Step({"A": CLOSED_URL}),
+    ],
+    "a tag that spreads or ends in some stacks is in the weekly reminder": [
+        Step({"A": TAG}, ["topic: A new low"]),
+        Step({"B": TAG}, ["silent reminder: B new low"]),
+        Step({"A": CLEAN}, ["silent reminder: A ended low"]),
+        Step({}, [], 6 * DAY),
+        Step({}, ["topic reminder: B open low, 1 ended"], DAY),
+        Step({"B": CLEAN}, ["topic: B ended low"]),
+    ],
+    "stacks that can no longer be listed are reminded of daily, and cleared": [
+        Step({}, ["topic cause: fleet new high"], problems=[LOST_REGION]),
+        Step({}, [], 23 * HOUR, problems=[LOST_REGION]),
+        Step({}, ["topic reminder: fleet open high"], problems=[LOST_REGION]),
+        Step({}, ["topic cause: fleet ended high"]),
+        Step({}),
+    ],
+    "a failed scan is reminded of daily, and cleared": [
+        Step({"A": FAILED}, ["topic: A new high"]),
+        Step({"A": FAILED}, [], 23 * HOUR),
+        Step({"A": FAILED}, ["topic reminder: A open high"]),
+        Step({"A": CLEAN}, ["topic: A ended high"]),
+    ],
+    "a region that was never readable is reminded of weekly": [
+        Step({}, ["topic cause: fleet new medium"], problems=[NEW_REGION]),
+        Step({}, [], 6 * DAY, problems=[NEW_REGION]),
+        Step({}, ["topic reminder: fleet open medium"], DAY, problems=[NEW_REGION]),
+    ],
+    "an unreadable resource is reminded of weekly": [
+        Step({"A": UNREAD}, ["topic: A new high"]),
+        Step({"A": UNREAD}, [], 6 * DAY),
+        Step({"A": UNREAD}, ["topic reminder: A open high"], DAY),
+    ],
+    "a deleted stack has one message": [
+        Step({"A": MEDIUM}, ["topic: A new medium"]),
+        Step({"A": DELETED}, ["topic: A notice high, A destroyed medium"]),
+        Step({"A": DELETED}, [], WEEK),
+    ],
+    "a deleted short-lived stack is only counted": [
+        Step({"A": TAG}, ["topic: A new low"]),
+        Step(
+            {"A": DELETED},
+            ["silent deleted: A notice high", "silent deleted: A destroyed low"],
+            situation={"short_lived": [STACKS["A"]]},
+        ),
+        Step({}, ["topic reminder: 1 deleted"], WEEK),
+        Step({}, [], WEEK),
+    ],
+    "a deleted short-lived stack with a finding above low has a message": [
+        Step({"A": MEDIUM}, ["topic: A new medium"]),
+        Step(
+            {"A": DELETED},
+            ["topic: A notice high, A destroyed medium"],
+            situation={"short_lived": [STACKS["A"]]},
+        ),
+    ],
+    "a deploy holds a finding below critical for an hour": [
+        Step({"A": HIGH, "B": CRITICAL}, ["topic: B new critical", "held DEPLOY: A new high"], report=LOCKED),
+        Step({"A": HIGH}, ["topic: A new high"], report=LOCKED),
+    ],
+    "a difference that only a deploy showed is never sent": [
+        Step({"A": HIGH}, ["held DEPLOY: A new high"], report=LOCKED),
+        Step({"A": CLEAN}),
+    ],
+    "another stack's deploy holds a finding": [
+        Step({"A": change_difference(MEDIUM, is_foreign=DEPLOYING)}, ["held OTHER_DEPLOY: A new medium"]),
+        Step({"A": MEDIUM}, ["topic: A new medium"], MINUTE),
+    ],
+    "a flapping finding is held": [
+        *2 * [Step({"A": MEDIUM}, ["topic: A new medium"]), Step({"A": CLEAN}, ["topic: A ended medium"])],
+        Step({"A": MEDIUM}, ["topic: A new medium"]),
+        Step({"A": CLEAN}, ["held FLAPPING: A ended medium"]),
+        Step({"A": MEDIUM}),
+    ],
+    "a critical finding is never held as flapping": 4
+    * [
+        Step({"A": CRITICAL}, ["topic: A new critical"]),
+        Step({"A": CLOSED_URL}, ["topic: A ended critical"]),
+    ],
+    "an end is held while scans cannot confirm it": [
+        Step({"A": MEDIUM}, ["topic: A new medium"]),
+        Step({"A": CLEAN}, ["topic: A ended medium"], is_sent=False),
+        Step({"A": UNREAD}, ["topic: A new high", "held UNCHECKED: A ended medium"]),
+        Step({"A": CLEAN}, ["topic: A ended high, A ended medium"]),
+    ],
+    "an end is held until it is stored": [
+        Step({"A": MEDIUM}, ["topic: A new medium"], situation={"is_saved": False}),
+        Step({"A": CLEAN}, ["held UNSAVED: A ended medium"], situation={"is_saved": False}),
+        Step({"A": CLEAN}, ["topic: A ended medium"]),
+    ],
+    "first findings wait for the inventory of a run": [
+        Step({"A": MEDIUM}, ["held NEXT_RUN: A new medium"], situation=EVENT),
+        Step({}, ["topic inventory: A new medium"], situation={"initial_stacks": {STACKS["A"]: ""}}),
+    ],
+    "the eleventh notice of an hour waits": [
+        *(make_notice_step(number, "topic cause: fleet notice high") for number in range(10)),
+        make_notice_step(10, "held TOO_MANY: fleet notice high"),
+        Step({}, ["topic cause: fleet notice high"]),
+    ],
+    "each route gets a critical finding, the urgent one first": [
+        Step(
+            {"A": CRITICAL},
+            ["urgent: A new critical", "chat: A new critical", "topic: A new critical"],
+            situation={"routes": tuple(Route)},
+        ),
+    ],
+    "the urgent route gets only critical findings and their ends": [
+        Step({"A": CRITICAL, "B": HIGH}, ["urgent: A new critical"], situation=URGENT),
+        Step({"A": CRITICAL}, [], WEEK, situation=URGENT),
+        Step({"A": CLOSED_URL, "B": CLEAN}, ["urgent: A ended critical"], situation=URGENT),
+    ],
+    "the urgent route gets stacks that two runs could not list": [
+        Step({}, problems=[LOST_REGION], situation=URGENT),
+        Step({}, ["urgent cause: fleet new high"], problems=[LOST_REGION], situation=URGENT),
+        Step({}, [], WEEK, problems=[LOST_REGION], situation=URGENT),
+        Step({}, ["urgent cause: fleet ended high"], situation=URGENT),
+    ],
+    "the urgent route gets a scan that fails twice": [
+        Step({"A": FAILED, "B": FAILED}, situation=URGENT),
+        Step({"A": FAILED, "B": CLEAN}, ["urgent: A new high"], situation=URGENT),
+        Step({"A": CLEAN}, ["urgent: A ended high"], situation=URGENT),
+    ],
+    "the urgent route gets no region that was never readable": 3
+    * [Step({}, problems=[NEW_REGION], situation=URGENT)],
+}
+
+
+def format_update(update: Update) -> str:
+    return f"{update.stack.name if update.stack else 'fleet'} {update.change} {update.cause.level}"
+
+
+def format_decision(decision: Decision) -> Iterator[str]:
+    """Yield a line for each message, and for each update that is in none."""
+    for message in decision.messages:
+        items = [format_update(update) for update in message.updates]
+        if counts := message.counts:
+            items += (f"{n} {name}" for name in ("deleted", "ended") if (n := getattr(counts, name)))
+        yield f"{message.route} {message.grouping}".strip() + ": " + ", ".join(items)
+    yield from (f"silent {update.status.grouping}: {format_update(update)}" for update in decision.silent)
+    yield from (
+        f"held {update.hold and update.hold.name}: {format_update(update)}" for update in decision.held
+    )
+
+
+def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
+    ref, result = StackRef(name, "us-east-1"), step.scans[name]
+    options: dict[str, Any] = {"scan": make_scan_metadata(), "finished": finished, "redactor": Redactor()}
+    if isinstance(result, Exception):
+        report = build_failure_report(ref, result, **options)
+        return report.model_copy(update={"destroyed": result is DELETED})
+    origin = StateOrigin(bucket="state", key=name, etag="e1")
+    return build_scan_report(make_report(result, ref=ref, origin=origin, **step.report), **options)
+
+
+def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
+    sent = [(u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates]
+    sent += ((update, update.status.grouping) for update in decision.silent)
+    news = [
+        (update, grouping) for update, grouping in sent if update.stack == stack and update.change != "open"
+    ]
+    return record_updates(record, news, {update.id for update in decision.held})
+
+
+@pytest.mark.parametrize("steps", CASES.values(), ids=CASES)
+def test_decision(steps: list[Step]) -> None:
+    state, time = AlertState(fleet="shops"), START
+    histories = {
+        name: FindingHistory(stack=name, region=stack.region, account=stack.account)
+        for name, stack in STACKS.items()
+    }
+    for number, step in enumerate(steps):
+        time += step.after
+        now = format_timestamp(time)
+        for name in step.scans:
+            report = build_report(name, step, time)
+            histories[name] = apply_scan(
+                histories[name], ScanEvidence(report, assume_ends(report, histories[name]))
+            )
+        problems = [problem.model_copy(update={"run": now}) for problem in step.problems]
+        state = state.add_notices(step.notices).track_problems(problems, lambda _: True, now)
+
+        updates = [update for record in (state, *histories.values()) for update in list_updates(record, now)]
+        decision = decide(updates, state.sent, Situation(now=now, fleet="shops", **step.situation))
+
+        assert list(format_decision(decision)) == list(step.expected), f"step {number}"
+        if step.is_sent:
+            histories = {
+                name: record_decision(old, old.stack_id, decision) for name, old in histories.items()
+            }
+            state = record_decision(state, None, decision)
+            sent = record_messages(state.sent, decision.messages, decision.silent, now)
+            state = state.model_copy(update={"sent": sent})
+
+
+def test_each_hold_has_a_case() -> None:
+    lines = [line for steps in CASES.values() for step in steps for line in step.expected]
+    held = {line.partition(":")[0].removeprefix("held ") for line in lines if line.startswith("held ")}
+    assert held == {hold.name for hold in Hold}
