@@ -18,7 +18,6 @@ import botocore.endpoint
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.notifications.publisher import ReportPublisher
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -26,10 +25,12 @@ from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.secrets import Redactor
 from runtime.scan_event import ScanEvent
+from scan_stack.comparison import Comparison
 from scan_stack.pipeline import CompletedScan, run_scan
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.faults.proxy import FaultProxy
 from tests.faults.quotas import AccountThrottler, VirtualClock
+from tests.support.publishing import create_listed_context, publish_comparison
 
 STACKS: Final = int(os.environ.get("FLEET_STACKS", "1000"))
 MAX_CONCURRENCY: Final = 20
@@ -100,7 +101,8 @@ def _scan(stack: str, topic: str) -> ScanReport:
     assert isinstance(scanned, CompletedScan)
     scan = ScanMetadata(scan_id=f"scan-{stack}", account=ACCOUNT, started=started)
     document = build_scan_report(scanned.report, scan=scan, finished=datetime.now(UTC), redactor=redactor)
-    assert ReportPublisher(clients, bucket, topic, redactor).publish(document).problems == ()
+    comparison = Comparison(document=document, owner=None)
+    assert publish_comparison(create_listed_context(document, topic), comparison).problems == ()
     return document
 
 
@@ -114,7 +116,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> VirtualClock:
 
 
 @pytest.fixture
-def fleet(clock: VirtualClock) -> Iterator[tuple[Fleet, AccountThrottler]]:
+def fleet(clock: VirtualClock, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Fleet, AccountThrottler]]:
+    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     with (
         Emulator(enforce_iam=False) as emulator,
         FaultProxy(emulator.port).running() as proxy,

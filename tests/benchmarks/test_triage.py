@@ -13,10 +13,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.notifications import publisher
-from driftwarden.notifications.dispatcher import SinkDispatcher
-from driftwarden.notifications.publisher import ReportPublisher
-from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
+from driftwarden.findings.store import StoredRecord
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import html
@@ -26,8 +23,11 @@ from driftwarden.scan.evaluation import StackEvaluator
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor
+from scan_stack import alerts, sinks, storage
+from scan_stack.comparison import Comparison
 from scripts.emulator.server import ACCOUNT, Emulator
 from tests.benchmarks.mixed_stack import DelayedClients, build
+from tests.support.publishing import create_listed_context, publish_comparison
 
 DELAY: Final = 0.04
 TARGET_OVERHEAD: Final = "5 % at the most"
@@ -36,14 +36,13 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("severity", StackEvaluator, "evaluate"),
     ("snapshot", SnapshotStore, "compare"),
     ("snapshot", SnapshotStore, "save"),
-    ("history", publisher, "load_history"),
-    ("history", publisher, "apply_scan"),
-    ("history", publisher, "find_alertable_changes"),
-    ("history", publisher, "update_history"),
-    ("history", publisher, "_add_history"),
-    ("history", ReportPublisher, "_record_deliveries"),
+    ("history", StoredRecord, "load"),
+    ("history", StoredRecord, "update"),
+    ("history", storage, "apply_scan"),
+    ("history", storage, "_add_history"),
     ("attribution", Attributor, "attribute"),
-    ("delivery", SinkDispatcher, "dispatch"),
+    ("delivery", sinks, "export_findings"),
+    ("delivery", alerts, "send_alerts"),
     ("page", html, "render"),
 )
 
@@ -102,6 +101,7 @@ def test_overhead_of_a_scan_without_alerts(
         def run(later: timedelta = timedelta(hours=2)) -> Any:
             meters.append(Meter())
             clients, redactor = meters[-1].clients, Redactor()
+            monkeypatch.setattr("driftwarden.aws.clients._default_clients", {None: clients})
             bucket = ReportBucket(clients, "reports")
             snapshots = SnapshotStore(clients, bucket, None)
             (report,) = scan_stacks(
@@ -114,17 +114,12 @@ def test_overhead_of_a_scan_without_alerts(
                 finished=now,
                 redactor=redactor,
             )
-            dispatcher = SinkDispatcher(
-                clients=clients,
-                topic_arn=topic,
-                redactor=redactor,
-                sinks=(EventBridgeSink(clients, "default"),),
-                chat_topic=topic,
+            context = create_listed_context(
+                document, topic, attribution=True, event_bus="default", chat_topic_arn=topic
             )
             attributor = Attributor(state=state, findings=report.findings, clients=clients)
-            delivery = ReportPublisher(clients, bucket, topic, redactor).publish(
-                document, attributor.attribute, dispatcher
-            )
+            comparison = Comparison(document=document, owner=None, attributor=attributor)
+            delivery = publish_comparison(context, comparison)
             snapshots.save()
             return delivery
 
@@ -133,7 +128,7 @@ def test_overhead_of_a_scan_without_alerts(
         run()
         meters.clear()
         last = benchmark.pedantic(run, rounds=ROUNDS, iterations=1)
-    assert (last.alerted, last.problems) == (None, ())
+    assert (last.alerted, last.problems) == (False, ())
     whole = benchmark.stats.stats.median
     parts = {part for part, _, _ in PARTS}
     seconds = {part: median(meter.seconds[part] for meter in meters) for part in parts}

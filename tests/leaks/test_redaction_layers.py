@@ -167,7 +167,7 @@ CHANNELS = {
     "delivery-error": OutputChannel(
         invoke_scanner("scan: log", "scan: answer"),
         (
-            "notifications/publisher.py:ReportPublisher._record_error",
+            "notifications/delivery.py:_Delivery._collect_errors",
             "scan_stack/response.py:build_response",
             "runtime/function.py:",
         ),

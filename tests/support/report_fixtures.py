@@ -4,23 +4,31 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import UTC, datetime
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 import boto3
 import pytest
 from botocore.exceptions import ClientError
 from moto import mock_aws
 
-from driftwarden.aws.clients import Clients
+from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.difference import Difference
+from driftwarden.core.errors import PublishError
 from driftwarden.core.model import Outcome, StackRef
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.secrets.redact import Redactor
+from runtime import function
+from scan_stack.comparison import Comparison
+from tests.support.alerts import assume_ends
+from tests.support.publishing import PublishResult, create_listed_context, publish_when_finished
 from tests.support.report_builders import REF, ScannedResource, make_report, make_resource
 from tests.unit.findings.timelines import Factory, ScanTimeline
 
@@ -28,8 +36,10 @@ FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 
 
 @pytest.fixture
-def redactor() -> Redactor:
-    return Redactor()
+def redactor() -> Iterator[Redactor]:
+    """Return the redactor of the Lambda functions."""
+    yield function.redactor
+    function.redactor.clear()
 
 
 @pytest.fixture
@@ -91,6 +101,7 @@ def destinations(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "testing")
     monkeypatch.setenv("AWS_DEFAULT_REGION", "us-east-1")
+    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     with mock_aws():
         s3, sns, sqs = (boto3.client(name, region_name="us-east-1") for name in ("s3", "sns", "sqs"))
         s3.create_bucket(Bucket="reports")
@@ -98,10 +109,29 @@ def destinations(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
         queue = sqs.create_queue(QueueName="inbox")["QueueUrl"]
         arn = sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
         sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=arn)
-        clients = Clients()
+        clients = get_default_clients()
         yield SimpleNamespace(
             s3=s3, sqs=sqs, queue=queue, topic=topic, clients=clients, bucket=ReportBucket(clients, "reports")
         )
+
+
+@pytest.fixture
+def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
+    """Return a function that publishes a listed stack's report, with the inputs of `assume_ends`.
+
+    It also takes a replacement for `Attributor.attribute`, and fields of `ScannerSettings`.
+    """
+
+    def publish(document: ScanReport, attribute: Factory | None = None, **settings: Any) -> PublishResult:
+        inputs = None
+        with suppress(PublishError):
+            inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).record)
+        attributor = cast("Attributor", SimpleNamespace(clients=destinations.clients, attribute=attribute))
+        context = create_listed_context(document, destinations.topic, attribution=bool(attribute), **settings)
+        comparison = Comparison(document=document, owner=None, inputs=inputs, attributor=attributor)
+        return publish_when_finished(context, comparison)
+
+    return publish
 
 
 @pytest.fixture

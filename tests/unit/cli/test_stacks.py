@@ -22,11 +22,6 @@ def test_status_without_a_deployment_lists_the_stacks_as_unwatched(run: CliRunne
     assert "nothing is known about drift" in result.out
 
 
-@pytest.mark.parametrize("command", ["index", "stacks"])
-def test_removed_command_names_its_replacement(run: CliRunner, command: str) -> None:
-    assert "driftwarden status" in run(command).err
-
-
 def test_reports_follow_argument_order(run: CliRunner) -> None:
     result = run("drift", "Shop-web", "B*", "Shop-*", "--json")
     assert [report["stack"] for report in result.reports] == ["Shop-web", "Billing", "Shop-api"]

@@ -53,7 +53,6 @@ def build_tracked_finding(
         last_seen="2026-03-03T08:00:00Z",
         since="2026-03-02T08:00:00Z",
         count=6,
-        last_alerted="2026-03-02T08:00:00Z",
     )
 
 

@@ -1,6 +1,7 @@
 """Fixtures for the tests of finding histories."""
 
 from tests.support.report_fixtures import (
+    deliver,
     destinations,
     document,
     drifted,
@@ -12,6 +13,7 @@ from tests.support.report_fixtures import (
 )
 
 __all__ = [
+    "deliver",
     "destinations",
     "document",
     "drifted",

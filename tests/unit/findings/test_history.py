@@ -11,8 +11,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
-from driftwarden.findings.model import AlertedStatus, FindingState
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState
 from tests.support.report_builders import ScannedResource, as_ignored, make_resource
 from tests.unit.findings.timelines import (
     HOUR,
@@ -49,10 +49,8 @@ class TestAlertPolicy:
         assert (get_logical_ids(changes.new), changes.change) == (["Url"], "new")
 
     def test_increased_severity_alerts(self, timeline: ScanTimeline) -> None:
-        timeline.scan(make_drifted())
-        (tracked,) = timeline.history.findings
-        lower = replace(tracked, alerted=AlertedStatus(level=SeverityLevel.LOW, digest=tracked.digest))
-        timeline.history = timeline.history.model_copy(update={"findings": [lower]})
+        drifted, low = make_drifted(), Severity(level=SeverityLevel.LOW, reason="", rule="")
+        timeline.scan(replace(drifted, changes=(replace(drifted.changes[0], severity=low),)))
         assert get_logical_ids(timeline.scan(make_drifted()).raised) == ["Queue"]
 
     def test_failed_alert_is_retried(self, timeline: ScanTimeline) -> None:
@@ -73,10 +71,10 @@ class TestReminders:
     @pytest.mark.parametrize(
         ("finding", "before_due", "until_due"),
         [
-            (make_critical(), timedelta(hours=3), timedelta(hours=1)),
+            (make_critical(), timedelta(hours=23), timedelta(hours=1)),
             (make_drifted(path="PubliclyAccessible", aws=True), timedelta(days=6), timedelta(days=1)),
         ],
-        ids=["critical: four hours", "medium: a week"],
+        ids=["critical: a day", "medium: a week"],
     )
     def test_interval_depends_on_severity(
         self, timeline: ScanTimeline, finding: ScannedResource, before_due: timedelta, until_due: timedelta
@@ -87,14 +85,16 @@ class TestReminders:
         assert (len(changes.reminders), changes.change) == (1, "persisting")
         assert not timeline.scan(finding).is_alert_due
 
-    def test_critical_reminder_includes_lesser_findings(self, timeline: ScanTimeline) -> None:
+    def test_only_weekly_reminder_lists_lesser_findings(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical())
-        changes = timeline.scan(make_drifted(), make_critical(), after=4 * HOUR)
-        assert get_logical_ids(changes.reminders) == ["Url", "Queue"]
+        daily = timeline.scan(make_drifted(), make_critical(), after=24 * HOUR)
+        assert (get_logical_ids(daily.reminders), get_logical_ids(daily.unchanged)) == (["Url"], ["Queue"])
+        weekly = timeline.scan(make_drifted(), make_critical(), after=timedelta(days=6))
+        assert get_logical_ids(weekly.reminders) == ["Url", "Queue"]
 
     def test_other_alerts_do_not_postpone_a_reminder(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_critical())
-        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=3 * HOUR).listed) == [
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=23 * HOUR).listed) == [
             "Queue"
         ]
         assert get_logical_ids(timeline.scan(make_critical()).reminders) == ["Url"]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -13,10 +12,7 @@ import pytest
 from driftwarden.core.model import Outcome
 from driftwarden.findings import store as history_store
 from driftwarden.fleet.report import build_row
-from driftwarden.notifications.publisher import PublishResult, ReportPublisher
 from driftwarden.reports.document import ScanReport
-from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
 from tests.unit.findings.timelines import (
     HOUR,
@@ -46,17 +42,17 @@ class TestFindingsOutOfScope:
 
     def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical())
-        assert not timeline.scan(make_drifted(), scope=QUEUE, after=5 * HOUR).is_alert_due
+        assert not timeline.scan(make_drifted(), scope=QUEUE, after=25 * HOUR).is_alert_due
         assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).reminders)[0] == "Url"
 
-    def test_are_not_marked_notified(self, timeline: ScanTimeline) -> None:
+    def test_are_alerted_once_if_their_alert_failed(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted("Other"), alert_fails=True)
-        assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
-        assert get_logical_ids(timeline.scan(make_drifted(), make_drifted("Other")).new) == ["Other"]
+        assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue", "Other"]
+        assert not timeline.scan(make_drifted(), make_drifted("Other")).is_alert_due
 
     def test_keep_their_reminder_time(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_critical())
-        timeline.scan(make_drifted(), scope=QUEUE, after=3 * HOUR)
+        timeline.scan(make_drifted(), scope=QUEUE, after=23 * HOUR)
         assert (
             get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=HOUR).reminders)[0] == "Url"
         )
@@ -121,12 +117,6 @@ def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
 
 
 @pytest.fixture
-def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
-    return partial(publish_report, publisher, destinations.bucket)
-
-
-@pytest.fixture
 def partial_report(document: Factory) -> Callable[..., ScanReport]:
     def make(*findings: ScannedResource, **more: Any) -> ScanReport:
         scanned_ids = [item.resource.logical_id for item in findings]
@@ -188,6 +178,26 @@ def test_alert_lists_scope_and_other_open_findings(
     )
 
 
+def test_alert_describes_an_unsent_finding_outside_its_scope(
+    destinations: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    deliver: Factory,
+    fail_operation: Factory,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    client = destinations.clients.retrying_client("sns", "us-east-1")
+    with monkeypatch.context() as patched:
+        patched.setattr(client, "publish", client.publish)
+        fail_operation(client, "publish", "InternalError", status=500)
+        deliver(document(make_clean(), make_critical()))
+    deliver(partial_report(make_drifted()))
+    (envelope,) = _receive_envelopes(destinations)
+    assert envelope["Subject"].startswith("CRITICAL [drift]")
+    (entry,) = json.loads(envelope["Message"])["unverified"]
+    assert (entry["logicalId"], entry["update"]) == ("Url", "new")
+
+
 def test_stack_stays_drifted_while_other_findings_are_open(
     destinations: SimpleNamespace,
     document: Factory,
@@ -232,6 +242,6 @@ def test_unchanged_partial_scan_sends_no_alert(
 ) -> None:
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
-    assert (delivery.alerted, delivery.repeat, delivery.failed) == (None, False, False)
+    assert (delivery.alerted, delivery.repeat, delivery.failed) == (False, False, False)
     (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).record.findings
     assert (tracked.state.value, tracked.count) == ("new", 1)

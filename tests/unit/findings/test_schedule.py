@@ -9,9 +9,18 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID, AlertedStatus, FindingState, TrackedFinding
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import (
+    COVERAGE_GAP_ID,
+    SCAN_FAILURE_ID,
+    ConfirmedValue,
+    FindingState,
+    Revisions,
+    TrackedFinding,
+)
 from driftwarden.findings.schedule import is_scan_due
+from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.notifications.delivery import build_delivery_problem
 
 EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"
 ALERTED = TrackedFinding(
@@ -24,23 +33,33 @@ ALERTED = TrackedFinding(
     first_seen=EARLIER,
     last_seen=SCANNED,
     since=EARLIER,
-    last_alerted=EARLIER,
-    alerted=AlertedStatus(level=SeverityLevel.HIGH, digest="a"),
+    revisions=Revisions(
+        id="k",
+        number=1,
+        values=(ConfirmedValue(revision=1, level=SeverityLevel.HIGH, digest="a", seen_at=EARLIER),),
+    ),
 )
 GAP = replace(ALERTED, logical_id=COVERAGE_GAP_ID, type="")
+HELD = replace(
+    ALERTED, awaits_deployment=True, first_seen=SCANNED, revisions=Revisions(pending_since=SCANNED)
+)
+
+
+def build_alerted(at: str) -> dict[str, Any]:
+    alert = SentAlert(revision=1, at=at, level=SeverityLevel.HIGH, digest="a")
+    return {"findings": [ALERTED], "sent": SentRecord(alerts={"k": alert})}
+
+
 CASES: dict[str, tuple[dict[str, Any], bool]] = {
-    "alerted finding": ({"findings": [ALERTED]}, False),
-    "reminder": ({"findings": [replace(ALERTED, last_alerted="2026-03-01T00:00:00Z")]}, False),
-    "held alert": (
-        {"findings": [replace(ALERTED, alerted=None, awaits_deployment=True, first_seen=SCANNED)]},
-        True,
-    ),
+    "alerted finding": (build_alerted(EARLIER), False),
+    "reminder": (build_alerted("2026-03-01T00:00:00Z"), False),
+    "held alert": ({"findings": [HELD]}, True),
     "failed scan": ({"findings": [replace(GAP, logical_id=SCAN_FAILURE_ID)]}, True),
     "new gap": ({"findings": [replace(GAP, since=SCANNED)]}, True),
     "lasting gap": ({"findings": [GAP]}, False),
     "expired acceptance": ({"expires_on": "2026-03-01"}, True),
     "last day of an acceptance": ({"expires_on": "2026-03-02"}, False),
-    "failing sink": ({"failing_sinks": {"eventBus": SCANNED}}, True),
+    "failing sink": ({"problems": [build_delivery_problem("eventBus", "Denied.", SCANNED)]}, True),
     "history without services": ({"services": None}, True),
     "deployment": ({"revision": "old"}, True),
 }

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from coordinate_fleet.problems import track_discovery
 from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.findings.facts import Problem
+from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import (
     InventoryChanges,
     MemberAccounts,
@@ -13,9 +16,13 @@ from driftwarden.fleet.inventory import (
 )
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource, build_fleet_sources
+from driftwarden.notifications.causes import Route
+from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.updates import list_updates
 
 ACCOUNTS = ("111122223333", "444455556666")
 ROLES = [f"arn:aws:iam::{account}:role/driftwarden-reader" for account in ACCOUNTS]
+NOW = "2026-03-01T00:00:00Z"
 States = dict[str, Sequence[StackRef] | str]
 
 
@@ -30,10 +37,26 @@ def discover(states: States, before: StackInventory | None = None, **overrides: 
         listing = states[str(source.role_arn).split(":")[4]]
         return StackListing((), {"": listing}) if isinstance(listing, str) else StackListing(listing)
 
-    previous = before.mark_alerted() if before else StackInventory(fleet="shops")
+    previous = before or StackInventory(fleet="shops")
     return refresh_inventory(
         {s: list_stacks(s) for s in make_sources(**overrides)}, previous, MemberAccounts()
     )
+
+
+def list_new_problems(*runs: InventoryChanges) -> list[list[str]]:
+    """Return the messages of the problems that each of the successive runs alerts as new."""
+    state, messages = AlertState(fleet="shops"), []
+    for number, changes in enumerate(runs):
+        state = track_discovery(state, changes, "", str(number), NOW)
+        due = [update for update in list_updates(state, NOW) if update.is_due]
+        new = (u.item for u in due if u.change == "new" and u.route is Route.TOPIC)
+        messages.append([item.message for item in new if isinstance(item, Problem)])
+        state = record_updates(state, [(update, "") for update in due], ())
+    return messages
+
+
+def get_removed(changes: InventoryChanges) -> list[StackId]:
+    return [*(member.stack_id for member in changes.destroyed), *changes.unselected]
 
 
 def make_ref(name: str, region: str = "eu-west-1") -> StackRef:
@@ -44,7 +67,7 @@ def test_one_name_in_two_accounts_is_two_stacks() -> None:
     changes = discover({account: [make_ref("Shop")] for account in ACCOUNTS})
     assert changes.new == tuple(StackId(account, "eu-west-1", "Shop") for account in ACCOUNTS)
     assert [member.role_arn for member in changes.discovered] == ROLES
-    assert not changes.needs_notification
+    assert (get_removed(changes), changes.inventory.gaps) == ([], [])
 
 
 def test_patterns_filter_stacks_and_assign_owners() -> None:
@@ -70,11 +93,8 @@ def test_patterns_filter_stacks_and_assign_owners() -> None:
 def test_removed_stack_is_reported_once() -> None:
     first = discover({ACCOUNTS[0]: [make_ref("Shop"), make_ref("Old")], ACCOUNTS[1]: []})
     second = discover({ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: []}, first.inventory)
-    assert second.removed == (StackId(ACCOUNTS[0], "eu-west-1", "Old"),)
-    assert second.needs_notification
-    assert not discover(
-        {ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: []}, second.inventory
-    ).needs_notification
+    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old")]
+    assert not get_removed(discover({ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: []}, second.inventory))
 
 
 def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
@@ -87,24 +107,23 @@ def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
         f"fleet shops, role {ROLES[0]}",
         "The role could not be assumed.",
     )
-    assert second.new_failures == (failure,)
-    assert second.removed == ()
+    assert get_removed(second) == []
     assert [member.stack for member in second.discovered] == ["Web"]
     assert len(second.inventory.members) == 51
     third = discover(
         {ACCOUNTS[0]: "The role could not be assumed.", ACCOUNTS[1]: [make_ref("Web")]}, second.inventory
     )
-    assert (third.new_failures, third.removed) == ((), ())
+    assert get_removed(third) == []
+    assert [len(new) for new in list_new_problems(first, second, third)] == [0, 1, 0]
 
 
 def test_state_without_region_does_not_affect_others() -> None:
     first = discover({ACCOUNTS[0]: [make_ref("Legacy", ""), make_ref("Old")], ACCOUNTS[1]: []})
-    assert [failure.source for failure in first.new_failures] == [
+    assert [failure.source for failure in first.inventory.gaps] == [
         f"fleet shops, role {ROLES[0]}, stack Legacy"
     ]
-    assert discover({ACCOUNTS[0]: [make_ref("Legacy", "")], ACCOUNTS[1]: []}, first.inventory).removed == (
-        StackId(ACCOUNTS[0], "eu-west-1", "Old"),
-    )
+    second = discover({ACCOUNTS[0]: [make_ref("Legacy", "")], ACCOUNTS[1]: []}, first.inventory)
+    assert get_removed(second) == [StackId(ACCOUNTS[0], "eu-west-1", "Old")]
 
 
 def test_duplicate_stack_is_scanned_once_and_reported() -> None:
@@ -113,7 +132,7 @@ def test_duplicate_stack_is_scanned_once_and_reported() -> None:
         dict.fromkeys(both, StackListing([make_ref("Shop")])), StackInventory(fleet="shops"), MemberAccounts()
     )
     assert [member.state_bucket for member in changes.discovered] == ["one", "one"]
-    assert [failure.reason for failure in changes.new_failures] == [
+    assert [failure.reason for failure in changes.inventory.gaps] == [
         "It is recorded in one/cdkd and two/cdkd. Only the first is compared; delete the other."
     ] * 2
 
@@ -125,23 +144,24 @@ class TestRegions:
     def refresh(self, before: StackInventory, problems: dict[str, str], *stacks: str) -> InventoryChanges:
         """Run discovery for stacks that are each named after their region."""
         refs = [StackRef(region, region, SourceKind.CLOUDFORMATION) for region in stacks]
-        return refresh_inventory(
-            {self.source: StackListing(refs, problems)}, before.mark_alerted(), MemberAccounts()
-        )
+        return refresh_inventory({self.source: StackListing(refs, problems)}, before, MemberAccounts())
 
     def test_denied_region_keeps_its_stacks_and_hides_no_other_removal(self) -> None:
         first = self.refresh(StackInventory(fleet="shops"), {}, "sa-east-1", "eu-west-1")
         second = self.refresh(first.inventory, {"sa-east-1": self.DENIED})
-        assert [stack.region for stack in second.removed] == ["eu-west-1"]
+        assert [stack.region for stack in get_removed(second)] == ["eu-west-1"]
         assert [member.region for member in second.destroyed] == ["eu-west-1"]
         assert [(m.region, m.is_unlisted) for m in second.inventory.members] == [("sa-east-1", True)]
 
     def test_each_region_alerts_once_and_again_only_after_it_recovered(self) -> None:
-        inventory, alerted = StackInventory(fleet="shops"), []
+        inventory, runs = StackInventory(fleet="shops"), []
         for regions in (["a"], ["a", "b"], [""], ["a", "b"], ["b"], ["a", "b"]):
-            changes = self.refresh(inventory, dict.fromkeys(regions, "denied"))
-            inventory = changes.inventory
-            alerted.append([gap.source.removeprefix(str(self.source)) for gap in changes.new_failures])
+            runs.append(self.refresh(inventory, dict.fromkeys(regions, "denied")))
+            inventory = runs[-1].inventory
+        alerted = [
+            [text.removeprefix(str(self.source)).removesuffix(": denied") for text in new]
+            for new in list_new_problems(*runs)
+        ]
         assert alerted == [[", region a"], [", region b"], [""], [], [], [", region a"]]
 
 

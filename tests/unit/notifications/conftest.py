@@ -6,19 +6,16 @@ import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from driftwarden.notifications.dispatcher import SinkDispatcher
-from driftwarden.notifications.publisher import PublishResult, ReportPublisher
-from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
-from driftwarden.notifications.sinks.security_hub import SecurityHubSink
-from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import publish_report
+from tests.support.publishing import PublishResult
 from tests.support.report_builders import ScannedResource
 from tests.support.report_fixtures import (
+    deliver,
     destinations,
     document,
     drifted,
@@ -31,6 +28,7 @@ from tests.support.report_fixtures import (
 from tests.unit.findings.timelines import START
 
 __all__ = [
+    "deliver",
     "destinations",
     "document",
     "drifted",
@@ -52,21 +50,14 @@ class SinkHarness:
 
     destinations: SimpleNamespace
     document: Callable[..., Any]
-    publisher: ReportPublisher
-    dispatcher: SinkDispatcher
+    publish: Callable[..., PublishResult]
     now: datetime = START
 
     def __call__(
         self, *findings: ScannedResource, after: timedelta = timedelta(hours=1), **more: Any
     ) -> PublishResult:
         self.now += after
-        return publish_report(
-            self.publisher,
-            self.destinations.bucket,
-            self.document(*findings, finished=self.now, **more),
-            None,
-            self.dispatcher,
-        )
+        return self.publish(self.document(*findings, finished=self.now, **more))
 
     def get_hub_findings(self) -> list[dict[str, Any]]:
         items: list[dict[str, Any]] = self.destinations.clients.retrying_client("securityhub").get_findings()[
@@ -90,7 +81,9 @@ class SinkHarness:
 
 
 @pytest.fixture
-def scan(destinations: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> SinkHarness:
+def scan(
+    destinations: SimpleNamespace, document: Callable[..., Any], deliver: Callable[..., PublishResult]
+) -> SinkHarness:
     """Enable Security Hub, an event bus routed to the queue `events`, and a topic routed to `chat`."""
     sqs, events = destinations.sqs, destinations.clients.retrying_client("events")
     sns = destinations.clients.retrying_client("sns")
@@ -105,14 +98,5 @@ def scan(destinations: SimpleNamespace, document: Callable[..., Any], redactor: 
     events.put_targets(Rule="all", EventBusName="drift", Targets=[{"Id": "1", "Arn": arns["events"]}])
     chat = sns.create_topic(Name="chat")["TopicArn"]
     sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=arns["chat"])
-    dispatcher = SinkDispatcher(
-        clients=destinations.clients,
-        topic_arn=destinations.topic,
-        redactor=redactor,
-        sinks=(SecurityHubSink(destinations.clients, REGION), EventBridgeSink(destinations.clients, BUS)),
-        chat_topic=chat,
-    )
-    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
-    return SinkHarness(
-        destinations=destinations, document=document, publisher=publisher, dispatcher=dispatcher
-    )
+    publish = partial(deliver, security_hub=True, event_bus=BUS, chat_topic_arn=chat)
+    return SinkHarness(destinations=destinations, document=document, publish=publish)

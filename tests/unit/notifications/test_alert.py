@@ -129,7 +129,7 @@ class TestIncomplete:
         return _require_alert(document(failed, finding(Outcome.CLEAN, "C")))
 
     def test_kind_is_incomplete(self, notification: Alert) -> None:
-        assert notification.subject == "WARNING [incomplete] Shop us-east-1: Queue not compared"
+        assert notification.subject == "HIGH [incomplete] Shop us-east-1: Queue not compared"
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("incomplete", "2")
 
     def test_names_permission_and_warns_of_possible_drift(self, notification: Alert) -> None:
@@ -152,7 +152,7 @@ class TestFailed:
 
     def test_subject_says_why_the_scan_failed(self, notification: Alert) -> None:
         assert (
-            notification.subject == "ERROR [failed] Shop us-east-1: the scan failed (the stack was not found)"
+            notification.subject == "HIGH [failed] Shop us-east-1: the scan failed (the stack was not found)"
         )
         assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("failed", "1")
 

@@ -64,7 +64,7 @@ def test_markup_is_escaped(scan: SinkHarness) -> None:
 
 
 def test_failed_scan_is_posted(scan: SinkHarness, failure_report: Callable[..., Any]) -> None:
-    scan.publisher.publish(failure_report(KeyError("x")), None, scan.dispatcher)
+    scan.publish(failure_report(KeyError("x")))
     (message,) = _receive_messages(scan)
     assert "KeyError" in message["content"]["description"]
     assert message["metadata"]["eventType"] == "driftwarden.failed"
@@ -76,5 +76,6 @@ def test_chat_failure_does_not_block_alert(scan: SinkHarness, fail_operation: Ca
         client, "publish", "NotFound", when=lambda **arguments: arguments["TopicArn"].endswith(":chat")
     )
     delivery = scan(make_drifted())
-    assert delivery.alerted
+    assert (delivery.alerted, delivery.failed) == (True, False)
+    scan(make_drifted())
     assert [alert["kind"] for alert in scan.receive_alerts()] == ["drift", "undelivered"]

@@ -6,7 +6,6 @@ import json
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -16,23 +15,14 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
 from driftwarden.findings import store as history_store
 from driftwarden.notifications.alert.text import format_alert_text
-from driftwarden.notifications.publisher import PublishResult, ReportPublisher
-from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.scan.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import publish_report
 from tests.support.report_builders import ScannedResource
 
 Factory = Callable[..., Any]
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)
-
-
-@pytest.fixture
-def deliver(destinations: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
-    publisher = ReportPublisher(destinations.clients, destinations.bucket, destinations.topic, redactor)
-    return partial(publish_report, publisher, destinations.bucket)
 
 
 def _receive_alerts(destinations: SimpleNamespace) -> list[dict[str, Any]]:
@@ -71,7 +61,7 @@ def test_a_clean_scan_leaves_reports_and_no_alert(
     destinations: SimpleNamespace, document: Factory, deliver: Factory
 ) -> None:
     delivery = deliver(document())
-    assert (delivery.alerted, delivery.failed, delivery.problems) == (None, False, ())
+    assert (delivery.alerted, delivery.failed, delivery.problems) == (False, False, ())
     assert _receive_alerts(destinations) == []
     stored = {content["Key"] for content in destinations.s3.list_objects_v2(Bucket="reports")["Contents"]}
     assert delivery.location.key in stored
@@ -85,7 +75,7 @@ def test_unchanged_drift_alerts_only_on_reminder(
         deliver(document(drifted, finished=FINISHED + timedelta(hours=hours))) for hours in (0, 1, 2, 24, 25)
     ]
     alerts = _receive_alerts(destinations)
-    assert [delivery.alerted for delivery in deliveries] == [True, None, None, True, None]
+    assert [delivery.alerted for delivery in deliveries] == [True, False, False, True, False]
     assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
     assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new"), (True, "persisting")]
     assert alerts[1]["unchangedSince"] == "2025-01-31T08:16:30Z"
@@ -144,7 +134,7 @@ def test_malformed_history_makes_findings_new(
         Bucket="reports", Key="findings/111122223333/us-east-1/Shop.json", Body=b"{broken"
     )
     assert deliver(document(drifted)).alerted is True
-    assert deliver(document(drifted)).alerted is None
+    assert deliver(document(drifted)).alerted is False
 
 
 def test_different_drift_alerts_again(
@@ -180,7 +170,7 @@ def test_repeated_failure_is_deduplicated(
     destinations: SimpleNamespace, failure_report: Factory, deliver: Factory
 ) -> None:
     deliver(failure_report(KeyError("request 1")))
-    assert deliver(failure_report(KeyError("request 2"))).repeat
+    assert not deliver(failure_report(KeyError("request 2"))).alerted
     deliver(failure_report(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
     assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(destinations)] == [
         ("failed", False),

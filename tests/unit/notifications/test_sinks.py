@@ -123,10 +123,11 @@ class TestDeliveryFailure:
         assert (first.alerted, first.failed, len(first.problems)) == (True, False, 1)
         assert first.location
         assert second.problems
-        drift, failure = scan.receive_alerts()
+        drift, failure = sorted(scan.receive_alerts(), key=lambda alert: alert["kind"])
         assert (drift["kind"], failure["kind"]) == ("drift", "undelivered")
-        assert failure["undelivered"][0]["waiting"] == 1
-        assert "Enable Security Hub CSPM" in failure["undelivered"][0]["problem"]
+        (problem,) = failure["findings"]
+        assert "failed with 1 pending" in problem["message"]
+        assert "Enable Security Hub CSPM" in problem["message"]
         assert scan.get_hub_findings() == []
         assert scan(make_drifted()).problems == ()
         assert len(scan.get_hub_findings()) == 1
@@ -181,7 +182,7 @@ class TestEvents:
         self, scan: SinkHarness, failure_report: Callable[..., Any]
     ) -> None:
         failed = failure_report(KeyError("x"), finished=scan.now)
-        scan.publisher.publish(failed, None, scan.dispatcher)
+        scan.publish(failed)
         scan(make_clean())
         new, closed = (event["detail"]["finding"] for event in scan.drain_queue("events"))
         assert (new["kind"], closed["kind"], closed["state"]) == ("failed", "failed", "resolved")

@@ -80,12 +80,8 @@ def test_every_request_sets_expected_bucket_owner(destinations: SimpleNamespace,
     bucket = ReportBucket(destinations.clients, "reports", owner="123456789012")
     bucket.client.meta.events.register("provide-client-params.s3.*", record_owner)
     bucket.store(document())
-    history_store.update_history(
-        bucket,
-        document().stack_id,
-        history_store.load_history(bucket, document().stack_id),
-        lambda history: history,
-    )
+    stored = history_store.load_history(bucket, document().stack_id)
+    stored.update(lambda history: history.model_copy(update={"owner": "shop"}))
     for scan_id in ("one", "two"):
         claimed = acquire_lease(
             bucket, document().stack_id, scan_id=scan_id, now=NOW, expires=NOW + timedelta(hours=1)
@@ -122,9 +118,9 @@ def test_alert_goes_to_owner_topic_or_default(
         destinations.sqs.create_queue(QueueName=name)
         sns.subscribe(TopicArn=arn, Protocol="sqs", Endpoint=arn.replace(":sns:", ":sqs:"))
     for owner in (*topics, "nobody", ""):
-        owner_alert = replace(ALERT, subject=owner or "unowned", attributes={"owner": owner} if owner else {})
+        owner_alert = replace(ALERT, subject=owner or "unowned")
         publish_to_owner(
-            destinations.clients, destinations.topic, owner_alert, owner_topic_prefix="alerts-of-"
+            destinations.clients, destinations.topic, owner_alert, owner, owner_topic_prefix="alerts-of-"
         )
 
     def subjects(queue: str) -> list[str]:
@@ -142,7 +138,7 @@ def test_the_topic_is_called_in_its_own_region(destinations: SimpleNamespace) ->
 
 @pytest.mark.parametrize("arn", ["alerts", "arn:aws:sqs:us-east-1:123456789012:alerts", ""])
 def test_invalid_topic_arn_is_rejected(destinations: SimpleNamespace, arn: str) -> None:
-    with pytest.raises(ConfigurationError, match="ALERTS_TOPIC_ARN"):
+    with pytest.raises(ConfigurationError, match="is not the ARN of an SNS topic"):
         publish_alert(destinations.clients, arn, ALERT)
 
 
