@@ -32,7 +32,10 @@ SUITES: Final = {
     "driftwarden/findings": "unit/findings handlers/alerts handlers/test_deploys",
     "driftwarden/fleet": "unit/fleet unit/cli/test_doctor handlers/test_report_index",
     "driftwarden/keep": "unit/keep cloudformation/test_keep cloudformation/test_predeploy",
-    "driftwarden/notifications": "unit/notifications handlers/test_account_access handlers/test_next_steps",
+    "driftwarden/notifications": (
+        "unit/notifications unit/findings handlers/alerts "
+        "handlers/test_account_access handlers/test_next_steps"
+    ),
     "driftwarden/predeploy": "unit/predeploy cloudformation/test_predeploy handlers/test_predeploy",
     "driftwarden/remediation": "unit/remediation/test_ lifecycle/test_accepts lifecycle/test_re",
     "driftwarden/remediation/approval": "unit/remediation/approval handlers/gate",

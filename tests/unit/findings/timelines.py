@@ -14,6 +14,7 @@ from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.notifications.alert.changes import AlertableChanges, collect_changes
+from driftwarden.notifications.causes import Update
 from driftwarden.notifications.policy import Situation, decide
 from driftwarden.notifications.recording import record_messages, record_updates
 from driftwarden.notifications.updates import list_updates
@@ -66,7 +67,9 @@ class ScanTimeline:
         assert len(decision.messages) <= 1, "a listed stack has one alert for each scan"
         changes = collect_changes(history, [u for m in decision.messages for u in m.updates], document)
         sent = [] if alert_fails else decision.messages
-        updates = [(update, message.grouping) for message in sent for update in message.updates]
+        updates: list[tuple[Update, str]] = [
+            (update, message.grouping) for message in sent for update in message.updates
+        ]
         updates += [(update, update.status.grouping) for update in decision.silent]
         news = [pair for pair in updates if pair[0].change != "open"]
         history = record_updates(history, news, {update.id for update in decision.held})

@@ -45,7 +45,7 @@ def discover(states: States, before: StackInventory | None = None, **overrides: 
 
 def list_new_problems(*runs: InventoryChanges) -> list[list[str]]:
     """Return the messages of the problems that each of the successive runs alerts as new."""
-    state, messages = AlertState(fleet="shops"), []
+    state, messages = AlertState(), []
     for number, changes in enumerate(runs):
         state = track_discovery(state, changes, "", str(number), NOW)
         due = [update for update in list_updates(state, NOW) if update.is_due]

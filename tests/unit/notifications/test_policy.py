@@ -263,7 +263,9 @@ def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
 
 
 def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
-    sent = [(u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates]
+    sent: list[tuple[Update, str]] = [
+        (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
+    ]
     sent += ((update, update.status.grouping) for update in decision.silent)
     news = [
         (update, grouping) for update, grouping in sent if update.stack == stack and update.change != "open"
@@ -273,7 +275,7 @@ def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
 
 @pytest.mark.parametrize("steps", CASES.values(), ids=CASES)
 def test_decision(steps: list[Step]) -> None:
-    state, time = AlertState(fleet="shops"), START
+    state, time = AlertState(), START
     histories = {
         name: FindingHistory(stack=name, region=stack.region, account=stack.account)
         for name, stack in STACKS.items()
