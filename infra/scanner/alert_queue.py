@@ -12,6 +12,7 @@ from ..iam.scanner import get_alerts_queue_name
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction
 
+ALERT_WINDOW_SECONDS = 15
 _MAX_RECEIVE_COUNT = 5
 """The lowest count that Lambda recommends ("Creating and configuring an Amazon SQS event source mapping")."""
 
@@ -54,7 +55,7 @@ class AlertQueue(Construct):
             target=coordinator.function,
             event_source_arn=queue.queue_arn,
             batch_size=1000,
-            max_batching_window=cdk.Duration.seconds(30),
+            max_batching_window=cdk.Duration.seconds(ALERT_WINDOW_SECONDS),
             # The lowest value that Lambda accepts.
             max_concurrency=2,
         )

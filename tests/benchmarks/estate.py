@@ -15,6 +15,7 @@ from typing import Any, Final, TypeAlias
 import pytest
 from botocore.client import BaseClient
 
+from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
@@ -31,7 +32,13 @@ _SHARDS: Final = 10
 """An upper bound for the invocations that list the accounts, and for the pages of a listing."""
 _STACK_PREFIXES: Final = (HISTORIES, LATEST)
 _CLOCK_USERS: Final = (
+    "scan_stack.alerts",
+    "scan_stack.comparison",
+    "scan_stack.context",
+    "scan_stack.lease",
     "scan_stack.run",
+    "coordinate_fleet.alerts",
+    "coordinate_fleet.discover",
     "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
     "driftwarden.fleet.marks",
@@ -195,7 +202,7 @@ class Region:
             self._s3.create_bucket(Bucket=bucket)
         sns = emulator.client("sns")
         topic = sns.create_topic(Name="alerts")["TopicArn"]
-        for queue in ("inbox", "changes"):
+        for queue in ("inbox", "changes", "alerts"):
             self._sqs.create_queue(QueueName=queue)
         self._queue = self._sqs.create_queue(QueueName="scans.fifo", Attributes={"FifoQueue": "true"})[
             "QueueUrl"
@@ -243,7 +250,7 @@ class Region:
             "executionInput": {"scheduledTime": format_timestamp(self.now)} if is_scheduled else {},
             "fleet": {"name": "all", "regions": [REGION]},
             "undeclared": "drift",
-            "connections": {"attribution": True, "changesQueue": "changes"},
+            "connections": {"attribution": True, "changesQueue": "changes", "alertsQueue": "alerts"},
         }
         regions = self._read_lines(invoke(self._handlers.coordinate, event | {"step": "discover"})["regions"])
         requests = [item for region in regions for item in self._read_lines(region["key"])]
@@ -271,17 +278,25 @@ class Region:
         url = self._sqs.get_queue_url(QueueName=queue)["QueueUrl"]
         self._sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "99"})
 
-    def send_events(self, *queues: str, weight: int) -> list[dict[str, Any]]:
-        """Deliver a batch that the estate has `weight` times, and return the responses of its scans."""
+    def send_events(self, *queues: str, weight: int) -> None:
+        """Deliver a batch that the estate has `weight` times, and run its scans."""
         urls = (f"{self._queue_prefix}/{queue}" for queue in queues)
         batch = {"Records": [build_write_event(ACCOUNT, REGION, url, self.now) for url in urls]}
-        responses = []
         for _ in range(self._invoke(route, batch, "batch", weight)["scans"]):
             (message,) = self._sqs.receive_message(QueueUrl=self._queue)["Messages"]
-            responses.append(
-                self._invoke(
-                    self._handlers.scan, {"Records": [{"body": message["Body"]}]}, "event scan", weight
-                )
-            )
+            request = {"Records": [{"body": message["Body"]}]}
+            self._invoke(self._handlers.scan, request, "event scan", weight)
             self._sqs.delete_message(QueueUrl=self._queue, ReceiptHandle=message["ReceiptHandle"])
-        return responses
+
+    def deliver_requested_alerts(self) -> list[dict[str, Any]]:
+        """Serve the requests in the alerts queue, and return the alerts that they caused."""
+        self._receive("inbox")
+        invoke(coordinate, {"Records": [{"body": body} for body in self._receive("alerts")]})
+        return [json.loads(json.loads(body)["Message"]) for body in self._receive("inbox")]
+
+    def _receive(self, queue: str) -> list[str]:
+        url, bodies = self._sqs.get_queue_url(QueueName=queue)["QueueUrl"], []
+        while messages := self._sqs.receive_message(QueueUrl=url).get("Messages"):
+            bodies.append(messages[0]["Body"])
+            self._sqs.delete_message(QueueUrl=url, ReceiptHandle=messages[0]["ReceiptHandle"])
+        return bodies

@@ -23,6 +23,7 @@ from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.change_events.resource_index import build_resource_index
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE
+from infra.scanner.alert_queue import ALERT_WINDOW_SECONDS
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
 from process_change_events.handler import handler as route
 from scripts.emulator.server import Emulator
@@ -59,7 +60,7 @@ class Day:
 
     by_hours: dict[int, Usage]
     hourly_run: Usage
-    edit_response: dict[str, Any]
+    edit_alerts: list[dict[str, Any]]
 
 
 @pytest.fixture(scope="module")
@@ -88,8 +89,9 @@ def day() -> Iterator[Day]:
         hourly_run = region.take_usage()
         del hourly_run.watched["cloudtrail", "LookupEvents"]
         region.edit(queue := f"{region.names[-1]}-A")
-        (response,) = region.send_events(queue, weight=1)
-    yield Day(by_hours=by_hours, hourly_run=hourly_run, edit_response=response)
+        region.send_events(queue, weight=1)
+        alerts = region.deliver_requested_alerts()
+    yield Day(by_hours=by_hours, hourly_run=hourly_run, edit_alerts=alerts)
 
 
 def compute_bill(usage: Usage, hours: int) -> dict[str, float]:
@@ -162,12 +164,12 @@ def test_bill_and_requests(benchmark: Any, day: Day, hours: int, capsys: pytest.
 def test_alert_follows_its_event_within_five_minutes(
     benchmark: Any, day: Day, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The event's own scan sends the alert. If another scan holds the stack, it is postponed once."""
+    """The event's scan queues the alert. If another scan holds the stack, it is postponed once."""
     attempt = BATCH_WINDOW_SECONDS + SECONDS["batch"] + SECONDS["event scan"]
-    usual = benchmark.pedantic(lambda: DELIVERY_SECONDS + attempt)
+    usual = benchmark.pedantic(lambda: DELIVERY_SECONDS + attempt + ALERT_WINDOW_SECONDS)
     postponed = usual + 60 * POSTPONE_MINUTES[0] + attempt
     report("Delay of an alert", capsys, seconds=round(usual), postponed_seconds=round(postponed))
-    assert day.edit_response["alerted"]
+    assert [(alert["kind"], alert["change"]) for alert in day.edit_alerts] == [("drift", "new")]
     assert postponed <= 300
 
 

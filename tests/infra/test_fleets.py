@@ -306,7 +306,7 @@ def test_alerts_queue_invokes_the_coordinator_without_change_events(
     app = synthesize(write_config('[[fleets]]\nname = "all"\nwatch_events = false\n'), tmp_path / "out")
     (mapping,) = app.find_resources("AWS::Lambda::EventSourceMapping").values()
     assert mapping["FunctionName"]["Ref"].startswith("Coordinator")
-    assert (mapping["BatchSize"], mapping["MaximumBatchingWindowInSeconds"]) == (1000, 30)
+    assert (mapping["BatchSize"], mapping["MaximumBatchingWindowInSeconds"]) == (1000, 15)
     assert mapping["ScalingConfig"] == {"MaximumConcurrency": 2}
     queue = app.find_resources("AWS::SQS::Queue")[mapping["EventSourceArn"]["Fn::GetAtt"][0]]
     coordinator = app.find_resources("AWS::Lambda::Function")[mapping["FunctionName"]["Ref"]]

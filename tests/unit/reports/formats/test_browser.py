@@ -10,8 +10,8 @@ import pytest
 
 from driftwarden.core.model import StackId
 from driftwarden.findings.evidence import ScanEvidence
-from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import build_fleet_report, build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
