@@ -64,12 +64,13 @@ def send_run_alerts(
     updates += sender.load_updates(
         row.stack_id for row in rows if row.levels and (is_every_scan or owners[row.stack_id] in reminded)
     )
+    gone = {row.stack_id for row in rows if row.destroyed_at}
     situation = replace(
         sender.situation,
         initial_stacks={s: owners[s] for s in parse_stack_paths(record.initial_stacks) & owners.keys()},
         short_lived={
             member.stack_id
-            for member in (*inventory.members, *inventory.destroyed)
+            for member in (*(m for m in inventory.members if m.stack_id in gone), *inventory.destroyed)
             if member.appeared_at and not has_elapsed(member.appeared_at, now, WEEK)
         },
         open_metadata={

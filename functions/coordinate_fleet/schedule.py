@@ -24,6 +24,7 @@ from driftwarden.findings.store import load_history
 from driftwarden.fleet.inventory import FleetMember, InventoryChanges, StackInventory, interleave
 from driftwarden.fleet.marks import RegionMarks, list_marked_services
 from driftwarden.fleet.report import StackRow, mark_not_scanned
+from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.event_sources import get_source_region, is_global_source
@@ -65,8 +66,9 @@ def plan_scans(
         is_destroyed, since, services = member.stack_id in destroyed, member.due_since, None
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
         if time.monotonic() < deadline and (history := _load_history(bucket, member.stack_id)):
-            # The last scan announces the deletion, so it is repeated until it succeeds.
-            if is_destroyed and (history.destroyed_at or not history.updated_at):
+            # The last scan announces the deletion, so it is repeated until that is sent.
+            is_sent = is_destroyed and history.destroyed_at and not has_due_updates(history)
+            if is_sent or (is_destroyed and not history.updated_at):
                 return None
             for source in () if is_destroyed else filter(is_global_source, history.services or ()):
                 regions[member.account].add(get_source_region(source, member.region))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
+from driftwarden.findings.facts import Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import close_if_destroyed
 from driftwarden.findings.log import write_events
@@ -48,7 +49,7 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
         record = mark_delivered(record, {name: result.fingerprints for name, result in results.items()})
         found = (build_delivery_problem(name, text, now) for name, text in failures.items())
         # A scan that failed may not have tried a sink.
-        record = record.track_problems(found, lambda p: p.key != CHAT and not document.error, now)
+        record = record.track_problems(found, lambda p: _is_about_sink(p) and not document.error, now)
         return record.model_copy(update={"pending_events": pending})
 
     try:
@@ -58,6 +59,10 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
         errors.append(log_error(error))
     history = replace(history, record=update(history.record))
     return replace(scan, history=history, errors=tuple(errors), has_unsaved_findings=True)
+
+
+def _is_about_sink(problem: Problem) -> bool:
+    return problem.kind == "undelivered" and problem.key != CHAT
 
 
 def _send_to_sinks(

@@ -1,7 +1,7 @@
 """The stored objects from which alerts are sent, and the problems that they hold."""
 
 from collections.abc import Callable, Iterable
-from typing import Literal, Self
+from typing import Final, Literal, Self
 
 from pydantic import Field
 
@@ -10,6 +10,9 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.findings.sent import SentRecord
 from driftwarden.reports.document import Notice
+
+RUNS_BEFORE_URGENT: Final = 2
+"""Watch that is lost for this many consecutive runs is no passing fault."""
 
 
 class Problem(ExtensibleModel):
@@ -28,7 +31,7 @@ class Problem(ExtensibleModel):
     key_fields = ("key",)
 
     key: str
-    kind: Literal["fleet", "account", "undelivered"]
+    kind: Literal["fleet", "account", "failed", "undelivered"]
     severity: SeverityLevel
     summary: str
     message: str

@@ -61,6 +61,7 @@ class FindingHistory(FactRecord):
         expires_on: The last day of the acceptance or rule that expires next (`YYYY-MM-DD`), or "".
         services: When a scheduled scan last started to read each `eventSource` of the stack's resources
             (see `format_precise_timestamp`); None until a full scan has recorded them.
+        failed_scans: Number of consecutive full scans that failed, or could read no resource.
         quiet_scans: Number of event scans without news since the last scheduled scan.
         waiting_event: When and why a change event was first left to a later scan, in words; or "".
         logged: What the event log says about each finding, by key (see `outbox.py`).
@@ -93,6 +94,7 @@ class FindingHistory(FactRecord):
     revision: str = ""
     expires_on: str = ""
     services: dict[str, str] | None = None
+    failed_scans: Annotated[int, Field(ge=0, lt=2**53)] = 0
     quiet_scans: Annotated[int, Field(ge=0, lt=2**53)] = 0
     waiting_event: str = ""
     last_scan: LastScan | None = None

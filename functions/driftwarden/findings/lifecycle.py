@@ -11,19 +11,19 @@ from typing import Any, Final
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
+from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import NotComparedCause, SeverityLevel, SourceKind
 from driftwarden.findings.conversion import convert_finding, extract_findings
 from driftwarden.findings.coverage import track_coverage
 from driftwarden.findings.evidence import ScanEvidence, digest_live_value
+from driftwarden.findings.flapping import track_flapping
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.last_scan import summarize_scan
+from driftwarden.findings.lost_watch import track_lost_watch
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
     END_REASONS,
     EVENT_HISTORY_LAG,
-    FLAPPING_THRESHOLD,
-    FLAPPING_WINDOW,
     FindingState,
     Revisions,
     TrackedFinding,
@@ -110,7 +110,7 @@ def apply_scan(before: FindingHistory, evidence: ScanEvidence) -> FindingHistory
             "destroyed_at": (before.destroyed_at or now) if document.destroyed else "",
         }
     )
-    after = track_coverage(check_reverts(after, evidence), evidence)
+    after = track_coverage(check_reverts(track_lost_watch(after, document), evidence), evidence)
     after = track_notices(before, track_rules(after, evidence), evidence)
     return track_schedule(before, after, evidence)
 
@@ -216,7 +216,7 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
             summary="",
             excerpts={},
             since=now,
-            transitions=(*_filter_recent(finding.transitions, now), now),
+            transitions=(*finding.transitions, now),
         )
         if finding.is_open and (finding.logical_id, finding.path) in verified
         else finding
@@ -232,7 +232,7 @@ def _update_present(
     if previous is None:
         return finding
     finding = _keep_evidence(finding, previous if previous.is_open else None)
-    previous = _track_flapping(previous, now)
+    previous = track_flapping(previous, now)
     state, since, transitions = FindingState.PERSISTING, previous.since, previous.transitions
     if not previous.is_open:
         state, since, transitions = FindingState.NEW, now, (*transitions, now)
@@ -263,7 +263,7 @@ def _update_present(
         # Nothing happened in AWS if only the rules of a new release rate the value differently. The
         # reminder interval restarts, because the shorter one of a higher level may have passed already.
         finding = restate_value(finding, seen_at=now)
-    return _track_flapping(finding, now)
+    return track_flapping(finding, now)
 
 
 def _keep_evidence(finding: TrackedFinding, previous: TrackedFinding | None) -> TrackedFinding:
@@ -275,7 +275,7 @@ def _keep_evidence(finding: TrackedFinding, previous: TrackedFinding | None) -> 
 
 
 def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -> TrackedFinding:
-    previous = _track_flapping(previous, now)
+    previous = track_flapping(previous, now)
     update: dict[str, Any] = {}
     if previous.state in END_REASONS:
         # Its resource is back in the stack, and the scan has proof.
@@ -301,7 +301,7 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
             if digest_live_value(routine.live) == previous.digest:
                 # Nothing happened in AWS. An earlier release did not know that the change is routine.
                 previous = discard_values(previous)
-    return _track_flapping(replace(previous, **update), now)
+    return track_flapping(replace(previous, **update), now)
 
 
 def _is_low(finding: TrackedFinding) -> bool:
@@ -338,16 +338,3 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
                 revisions=Revisions(),
             )
     return sorted(findings.values(), key=lambda finding: finding.level.rank)[:MAX_TRACKED_FINDINGS]
-
-
-def _track_flapping(finding: TrackedFinding, now: str) -> TrackedFinding:
-    """Drop old transitions, and note since when the others have been frequent."""
-    transitions = _filter_recent(finding.transitions, now)
-    is_flapping = len(transitions) >= FLAPPING_THRESHOLD and finding.level is not SeverityLevel.CRITICAL
-    since = (finding.flapping_since or now) if is_flapping else ""
-    return replace(finding, transitions=transitions, flapping_since=since)
-
-
-def _filter_recent(timestamps: Iterable[str], now: str) -> tuple[str, ...]:
-    start = format_timestamp(parse_timestamp(now) - FLAPPING_WINDOW)
-    return tuple(timestamp for timestamp in timestamps if start < timestamp <= now)[-FLAPPING_THRESHOLD:]

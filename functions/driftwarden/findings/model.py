@@ -22,9 +22,6 @@ from driftwarden.reports.sentence import summarize_path
 
 EVENT_HISTORY_LAG: Final = timedelta(minutes=15)
 """How long CloudTrail event history is given to show a write. It usually takes five minutes (User Guide)."""
-FLAPPING_THRESHOLD: Final = 3
-"""Number of state transitions within a day at which a finding counts as flapping."""
-FLAPPING_WINDOW: Final = timedelta(hours=24)
 SCAN_FAILURE_ID: Final = "(scan failure)"
 COVERAGE_GAP_ID: Final = "(incomplete scan)"
 """Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
@@ -146,7 +143,7 @@ class TrackedFinding:
         since: When the finding last opened, changed or closed.
         ended_before: When it last closed before it opened again, if it did.
         count: Number of scans that reported it.
-        transitions: Times of its state transitions in the last day.
+        transitions: Times of its recent state transitions (see `flapping.py`).
         flapping_since: When those became frequent; "" while they are not, and for a critical finding.
         edited_after: Start of the last scan that did not show this value, if known.
         is_author_final: Event history had caught up when `who` was last looked up.

@@ -19,6 +19,7 @@ _LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject"})
 _DESTROYED: Final = Notice(
     kind="stackDestroyed", message="The stack no longer exists, so its resources are not scanned."
 )
+_RECREATED: Final = Notice(kind=_DESTROYED.kind, message="The stack was deleted, and now exists again.")
 
 
 def track_notices(before: FindingHistory, history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
@@ -30,7 +31,10 @@ def track_notices(before: FindingHistory, history: FindingHistory, evidence: Sca
     known = {f.key: value.digest for f in before.findings if (value := f.revisions.current)}
     announced.update(f"{f.key} {known.get(f.key)}" for f in history.findings if f.state in closing)
     pending = [
-        *(n for n in history.pending_notices if history.destroyed_at or n.kind != _DESTROYED.kind),
+        *(
+            _RECREATED if n.kind == _DESTROYED.kind and not history.destroyed_at else n
+            for n in history.pending_notices
+        ),
         *(n for n in reported if (n.fingerprint or n.message) not in announced),
     ]
     if history.destroyed_at and before.updated_at and not before.destroyed_at:

@@ -55,6 +55,7 @@ class SentRecord(ExtensibleModel):
         metadata_causes: When each metadata-only cause that an owner knows was last seen.
         notice_times: When the messages of the last hour with notices about no stack were sent.
         chat_retries: Chat messages that could not be published, oldest first.
+        chat_only: Ids of the messages that chat has, while their topic still lacks them.
         claimed_at: When a sender began to deliver. Other senders then leave the record to it.
     """
 
@@ -67,4 +68,5 @@ class SentRecord(ExtensibleModel):
     metadata_causes: dict[str, Timestamp] = Field(default={})
     notice_times: list[Timestamp] = Field(default=[])
     chat_retries: list[str] = Field(default=[])
+    chat_only: list[str] = Field(default=[])
     claimed_at: Timestamp | Literal[""] = ""

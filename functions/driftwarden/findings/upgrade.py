@@ -17,7 +17,7 @@ def convert_findings(content: Any) -> Any:
     findings = content.get("findings") if isinstance(content, dict) and "sent" not in content else None
     if not isinstance(findings, list) or any(not isinstance(f, dict) or "revisions" in f for f in findings):
         return content
-    sent: dict[str, Any] = {"alerts": {}, "sinks": {}}
+    sent: dict[str, Any] = {"alerts": {}, "urgent": {}, "sinks": {}}
     try:
         converted = [_convert_finding(finding, sent) for finding in findings]
     except (AttributeError, KeyError, TypeError):
@@ -35,6 +35,9 @@ def _convert_finding(finding: dict[str, Any], sent: dict[str, Any]) -> dict[str,
         status = {"revision": 0, "level": alerted["level"], "digest": alerted["digest"]}
         at = finding.get("lastAlerted") or finding["since"]
         sent["alerts"][key] = status | {"at": at, "grouping": alerted.get("grouping", "")}
+        if alerted["level"] == "critical":
+            # The upgrade must not page for a known finding.
+            sent["urgent"][key] = sent["alerts"][key]
         revisions["values"] = [status | {"seenAt": finding["since"]}]
     # A message about it may have been sent without being recorded, or a revert has ended it.
     sender = finding.get("unconfirmedBy", "")

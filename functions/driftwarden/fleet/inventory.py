@@ -34,9 +34,10 @@ class FleetMember(ExtensibleModel):
 
     Attributes:
         is_unlisted: Whether its account, bucket or region could not be listed in the last run.
+        unlisted_since: The first of the consecutive runs in which that happened.
         revision: Changes with every deployment; empty if unknown.
         due_since: When a run first found the scan due that the last run requested or left over, if any.
-        appeared_at: When a run first listed it; "" if it may have existed before the run before that.
+        appeared_at: About when it was created; "" if it may be older than the fleet's watch of its region.
     """
 
     key_fields = ("account", "region", "stack", "source")
@@ -50,6 +51,7 @@ class FleetMember(ExtensibleModel):
     state_prefix: str
     owner: str = ""
     is_unlisted: bool = False
+    unlisted_since: Timestamp | Literal[""] = ""
     revision: str = ""
     due_since: Timestamp | Literal[""] = ""
     appeared_at: Timestamp | Literal[""] = ""
@@ -191,12 +193,14 @@ def refresh_inventory(
         listings: The stacks of each state source, with redacted problems. Each source has a role ARN.
         previous: Inventory of the previous run. Its stacks are retained where there is a problem.
         accounts: The organization's accounts.
-        now: The `appeared_at` of a stack that the previous run would have listed.
+        now: The `appeared_at` of a stack that the previous run would have listed. After an outage,
+            that time is the start of the outage.
     """
     members: dict[StackId, FleetMember] = {}
     failures = [*accounts.failures, *_list_gaps(listings, previous, accounts)]
     known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
     gaps = {gap.source for gap in previous.gaps}
+    outages = {(m.source_key, m.region): m.unlisted_since for m in previous.members if m.is_unlisted}
     for source, listing in listings.items():
         if listing.invalid:
             failures.append(DiscoveryFailure(source=f"{source}, invalid names", reason=listing.invalid))
@@ -204,7 +208,10 @@ def refresh_inventory(
             was_listed = (
                 source.account in previous.listed_accounts and f"{source}{_REGION}{ref.region}" not in gaps
             )
-            member = _build_member(source, ref, listing, known, now if was_listed else "")
+            appeared_at = (
+                now if was_listed else now and outages.get((_get_source_key(source), ref.region), "")
+            )
+            member = _build_member(source, ref, listing, known, appeared_at)
             if not ref.region:
                 failures.append(_build_missing_region_failure(source, ref))
             elif (first := members.setdefault(member.stack_id, member)) is not member:
@@ -216,7 +223,8 @@ def refresh_inventory(
         if member.stack_id in members or (origin := sources.get(member.source_key)) is None:
             continue
         if listings[origin].problems.keys() & {"", member.region}:
-            retained.append(member.model_copy(update={"is_unlisted": True}))
+            since = member.unlisted_since if member.is_unlisted else now
+            retained.append(member.model_copy(update={"is_unlisted": True, "unlisted_since": since}))
         elif origin.includes(member.stack_id.ref) and is_valid_ref(member.stack_id.ref):
             destroyed.append(member.model_copy(update={"due_since": ""}))
     current = {*members, *(member.stack_id for member in (*retained, *destroyed))}

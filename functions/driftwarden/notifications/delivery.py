@@ -16,6 +16,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.sent import SentRecord
 from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import SenderContext
@@ -27,6 +28,7 @@ from driftwarden.notifications.updates import list_updates
 CLAIM_TIMEOUT: Final = timedelta(minutes=5)
 """After this time, another sender takes over, because the first one may have crashed."""
 _MAX_CHAT_RETRIES: Final = 20
+_MAX_CHAT_ONLY: Final = 200
 _MAX_WORKERS: Final = 16
 CHAT: Final = "chat"
 """The key of the problem that chat messages cannot be published."""
@@ -127,8 +129,7 @@ class _Delivery(Generic[R]):
     def __init__(self, outcome: DeliveryOutcome[R], context: SenderContext, now: str) -> None:
         self.outcome = outcome
         self._context, self._now = context, now
-        self._in_chat: set[Update] = set()
-        self._has_chat_subscriber = False
+        self._in_chat: list[Message] = []
         self._chat_failures: list[tuple[str, Sequence[Update]]] = []
         self._chat_error: str | None = None
 
@@ -147,7 +148,9 @@ class _Delivery(Generic[R]):
 
         context, alert = self._context, render_alert(message, self.outcome.scope.record, self._context)
         if message.route is Route.CHAT:
-            self._post_to_chat(render_chat_message(alert), message.updates)
+            is_posted = message.id in self.outcome.scope.record.sent.chat_only
+            if is_posted or self._post_to_chat(render_chat_message(alert), message.updates):
+                self._in_chat.append(message)
             return
         if message.route is Route.URGENT:
             publish_notification(context.clients, context.topics[Route.URGENT], alert)
@@ -157,21 +160,23 @@ class _Delivery(Generic[R]):
                     context.clients, context.topics[Route.TOPIC], alert, message.owner, context.owner_prefix
                 )
             except NoSubscriber:
-                # Chat has the alert. If it stayed due, every delivery would repeat it there.
-                if not (self._has_chat_subscriber and self._in_chat.issuperset(message.updates)):
+                # A team may use only chat.
+                in_chat = {update for posted in self._in_chat for update in posted.updates}
+                if not (self._in_chat and in_chat.issuperset(message.updates)):
                     raise
         self.outcome.sent.append(message)
 
-    def _post_to_chat(self, text: str, updates: Sequence[Update] = ()) -> None:
+    def _post_to_chat(self, text: str, updates: Sequence[Update] = ()) -> bool:
+        """Return whether a subscriber received the text."""
         from driftwarden.notifications.sinks.sns import publish_to_chat
 
+        is_posted = False
         with self._collect_errors(is_reported=True) as failures:
-            if publish_to_chat(self._context.clients, self._context.topics[Route.CHAT], text):
-                self._has_chat_subscriber = True
-                self._in_chat.update(updates)
+            is_posted = publish_to_chat(self._context.clients, self._context.topics[Route.CHAT], text)
         if failures:
             self._chat_failures.append((text, updates))
         self._chat_error = self.outcome.errors[-1] if failures else self._chat_error or ""
+        return is_posted
 
     def record(self, decision: Decision) -> None:
         sent = [
@@ -190,8 +195,6 @@ class _Delivery(Generic[R]):
         news = group_by(
             (pair for pair in sent if pair[0].change != "open"), lambda pair: pair[0].stack or own
         )
-        # Chat gets a message again anyway if its updates stay due.
-        retries = [text for text, about in self._chat_failures if not about or delivered.intersection(about)]
 
         def record_stack(stack: StackId) -> None:
             with self._collect_errors() as failures:
@@ -201,20 +204,20 @@ class _Delivery(Generic[R]):
 
         with ThreadPoolExecutor(_MAX_WORKERS) as pool:
             list(pool.map(record_stack, [stack for stack in news if stack and stack != own]))
-        self._record_scope(news.get(own, []), unsent.get(own, []), decision.silent, retries)
+        self._record_scope(news.get(own, []), unsent.get(own, []), decision.silent, delivered)
 
     def _record_scope(
         self,
         sent: Sequence[tuple[Update, str]],
         unsent: Sequence[Update],
         silent: Sequence[Update],
-        retries: Sequence[str],
+        delivered: set[Update],
     ) -> None:
         outcome, now = self.outcome, self._now
 
         def update(record: R) -> R:
             record = _record(record, sent, unsent)
-            fields = {"claimed_at": "", "chat_retries": retries[-_MAX_CHAT_RETRIES:]}
+            fields = {"claimed_at": "", **self._track_chat(record.sent, delivered)}
             after = record_messages(record.sent, outcome.sent, silent, now).model_copy(update=fields)
             record = record.model_copy(update={"sent": after})
             if self._chat_error is None:
@@ -222,10 +225,21 @@ class _Delivery(Generic[R]):
             found = [build_delivery_problem(CHAT, self._chat_error, now)] if self._chat_error else []
             return record.track_problems(found, lambda problem: problem.key == CHAT, now)
 
-        has_changed = outcome.sent or silent or self._chat_error is not None
+        has_changed = outcome.sent or silent or self._in_chat or self._chat_error is not None
         if outcome.scope.is_saved and (has_changed or outcome.scope.record.sent.claimed_at):
             with self._collect_errors():
                 outcome.scope = outcome.scope.update(update)
+
+    def _track_chat(self, sent: SentRecord, delivered: set[Update]) -> dict[str, list[str]]:
+        """Return the fields that make chat get each message once, whichever route has failed."""
+        # A message whose updates stay due is rendered again.
+        retries = [
+            text for text, about in self._chat_failures if not about or not delivered.isdisjoint(about)
+        ]
+        is_complete = dict.fromkeys(sent.chat_only, False)
+        is_complete |= {message.id: delivered >= set(message.updates) for message in self._in_chat}
+        ids = [key for key, value in is_complete.items() if not value]
+        return {"chat_retries": retries[-_MAX_CHAT_RETRIES:], "chat_only": ids[-_MAX_CHAT_ONLY:]}
 
     @contextmanager
     def _collect_errors(self, *, is_reported: bool = False) -> Iterator[list[Exception]]:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
+from functools import cached_property
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.grouping import group_by
@@ -19,7 +21,7 @@ Grouping: TypeAlias = Literal["", "cause", "deleted", "overflow", "inventory", "
 """Why a message has several updates. It is empty for the alert of one stack."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class Message:
     """The updates that one route gets in one alert.
 
@@ -37,6 +39,12 @@ class Message:
     interval: timedelta | None = None
     counts: ReminderCounts | None = None
     watched: tuple[int, int] = (0, 0)
+
+    @cached_property
+    def id(self) -> str:
+        """The same for every attempt to send these updates."""
+        parts = sorted(f"{update.stack} {update.id} {update.status.revision}" for update in self.updates)
+        return hashlib.sha256(ascii([self.owner, parts]).encode()).hexdigest()[:16]
 
     @property
     def rank(self) -> tuple[bool, int]:

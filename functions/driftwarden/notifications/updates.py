@@ -12,7 +12,7 @@ from typing import Final
 
 from driftwarden.core.exit_codes import DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.findings.facts import FactRecord, Problem
+from driftwarden.findings.facts import RUNS_BEFORE_URGENT, FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
@@ -28,7 +28,6 @@ from driftwarden.reports.document import Notice
 
 WEEKLY: Final = "weekly"
 """The `Update.period` of what is known and unlikely to be fixed soon."""
-_RUNS_BEFORE_URGENT: Final = 2
 
 
 def list_updates(record: FactRecord, now: str, owner: str = "") -> list[Update]:
@@ -208,7 +207,7 @@ class _Comparison:
     def _compare_problem(self, problem: Problem) -> Update | None:
         sent = self._sent.get(problem.key)
         is_known = bool(sent and sent.level and sent.revision == problem.revision)
-        is_lasting = problem.is_lost_watch and problem.runs >= _RUNS_BEFORE_URGENT
+        is_lasting = problem.is_lost_watch and problem.runs >= RUNS_BEFORE_URGENT
         if self.route is Route.URGENT:
             is_known = bool(sent and sent.level)
             if not (is_known if problem.ended_at else is_lasting and not is_known):
@@ -261,8 +260,8 @@ def _is_live(finding: TrackedFinding) -> bool:
 
 
 def _has_failed_twice(history: FindingHistory, finding: TrackedFinding) -> bool:
-    is_repeated = finding.is_open and finding.state is not FindingState.NEW
-    return finding.logical_id == SCAN_FAILURE_ID and is_repeated and finding.last_seen == history.scanned_at
+    is_failure = finding.logical_id == SCAN_FAILURE_ID and finding.is_open
+    return is_failure and history.failed_scans >= RUNS_BEFORE_URGENT
 
 
 def _find_hold(finding: TrackedFinding, sent: SentAlert | None) -> Hold | None:

@@ -31,6 +31,16 @@ def deny_listing(fleet: Shops) -> None:
     fleet.account.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
 
 
+def tolerate_failed_scans(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
+    scan = fleet.account.handlers.scan
+
+    def tolerate_failure(*arguments: Any) -> None:
+        with suppress(DriftwardenError):
+            scan(*arguments)
+
+    monkeypatch.setattr(fleet.account.handlers, "scan", tolerate_failure)
+
+
 @contextmanager
 def reject_topic(fleet: Shops, topic: str) -> Iterator[None]:
     def check(operation: str, request: dict[str, Any]) -> None:
@@ -86,13 +96,7 @@ class TestLostWatch:
     def test_failed_scans_page_in_their_second_run_and_when_they_end(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        scan = fleet.account.handlers.scan
-
-        def tolerate_failure(*arguments: Any) -> None:
-            with suppress(DriftwardenError):
-                scan(*arguments)
-
-        monkeypatch.setattr(fleet.account.handlers, "scan", tolerate_failure)
+        tolerate_failed_scans(fleet, monkeypatch)
         fleet.connect_topics()
         fleet.account.api.errors["GetTemplate"] = "AccessDenied"
         first, second, third = (fleet.run(is_scheduled=number > 0) for number in range(3))
@@ -103,6 +107,32 @@ class TestLostWatch:
         assert (list_topics(first), list_topics(second), third) == (["chat", "alerts"], ["urgent"], [])
         fleet.account.api.errors.clear()
         assert list_topics(fleet.run(is_scheduled=True)) == ALL_TOPICS
+
+    def test_failed_event_scan_is_no_run(self, fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
+        tolerate_failed_scans(fleet, monkeypatch)
+        fleet.connect_topics()
+        fleet.account.api.errors["GetTemplate"] = "AccessDenied"
+        alerts = fleet.send_event("Shop0", "Queue") + fleet.run()
+        assert (select(alerts, "urgent"), list_topics(fleet.run())) == ([], ["urgent"])
+
+    def test_stack_without_a_readable_resource_pages_and_is_reminded_daily(self, fleet: Shops) -> None:
+        fleet.connect_topics()
+        read = fleet.account._read
+
+        def deny(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+            if operation in ("GetQueueAttributes", "DescribeLogGroups", "GetResource"):
+                raise _error("AccessDenied", operation)
+            return read(operation, request)
+
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(fleet.account, "_read", deny)
+            first, second = fleet.run(), fleet.run(is_scheduled=True)
+            (reminder,) = select(fleet.run(24.1))
+        assert (summarize(select(first)), select(first, "urgent")) == ([("incomplete", "high", 6)], [])
+        assert (list_topics(second), "AccessDenied" in second[0]["text"]) == (ALL_TOPICS, True)
+        assert reminder["subject"].startswith("HIGH [reminder] all: no resource can be read in 6 stacks")
+        (end,) = select(fleet.run(), "urgent")
+        assert end["subject"].startswith("INFO [failed] all: has ended: no resource can be read")
 
     def test_failure_to_publish_stops_no_scan(self, fleet: Shops) -> None:
         fleet.table["include"], fleet.account.fault = ["Shop[!5]"], "Publish"
@@ -116,7 +146,7 @@ class TestLostWatch:
     def test_problem_that_cannot_be_stored_is_published_by_discovery(self, fleet: Shops) -> None:
         fleet.table["include"], fleet.account.fault = ["Shop[!5]"], "PutObject fleets/all/alerts"
         (alert,) = fleet.run()
-        assert "Shop5" in alert["text"]
+        assert alert["subject"].startswith("HIGH [notice] all: Shop5 in us-east-1")
 
     def test_secret_in_an_error_is_neither_sent_nor_stored(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
@@ -139,9 +169,41 @@ class TestDeletedStacks:
         fleet.run()
         (alert,) = self.delete(fleet, "Shop0")
         assert (alert["subject"], len(alert["closed"])) == (
-            "CRITICAL [destroyed] Shop0 us-east-1: no longer exists",
+            "CRITICAL [destroyed] Shop0 us-east-1: no longer exists, with a critical finding",
             1,
         )
+        assert "public" in alert["text"]
+
+    def test_unsent_deletion_is_sent_after_the_stack_returns(self, fleet: Shops) -> None:
+        with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
+            self.delete(fleet, "Shop0")
+        fleet.deploy("Shop0")
+        (alert,) = fleet.run()
+        assert "deleted, and now exists again" in alert["text"]
+
+    def test_stack_that_no_summary_has_seen_is_announced(self, fleet: Shops) -> None:
+        coordinate = fleet.account.handlers.coordinate
+
+        def discover_only(event: dict[str, Any], context: Any) -> Any:
+            return coordinate(event, context) if event["step"] == "discover" else {}
+
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(fleet.account.handlers, "coordinate", discover_only)
+            fleet.deploy("Preview")
+            fleet.edit("Preview", Policy=PUBLIC)
+            assert fleet.run() + self.delete(fleet, "Preview") == []
+        assert [(alert["severity"], alert["stack"]) for alert in fleet.run()] == [("critical", "Preview")]
+
+    @pytest.mark.parametrize(("hours", "messages"), [(1, 0), (7 * 24, 1)])
+    def test_stack_that_appears_in_an_outage_counts_as_that_old(
+        self, fleet: Shops, hours: int, messages: int
+    ) -> None:
+        deny_listing(fleet)
+        fleet.run()
+        fleet.account.api.errors.clear()
+        fleet.deploy("Preview")
+        fleet.run(hours)
+        assert len(self.delete(fleet, "Preview")) == messages
 
     def test_one_message_names_each_of_many_stacks(self, fleet: Shops) -> None:
         (alert,) = self.delete(fleet, *STACKS)
@@ -192,6 +254,20 @@ class TestTags:
             1,
         ]
 
+    def test_value_that_a_nightly_job_sets_is_held_from_its_fifth_day(self, fleet: Shops) -> None:
+        kinds = []
+        for day in range(12):
+            fleet.wait(23)
+            alerts = self.tag(fleet, "Shop0", value=f"day {day}", key="LastBackup")
+            kinds += ["reminder" if alert["repeat"] else "news" for alert in alerts]
+        assert kinds == ["news"] * 5 + ["reminder"]
+
+    def test_subject_counts_an_open_finding_that_is_more_severe(self, fleet: Shops) -> None:
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.run()
+        (alert,) = self.tag(fleet, "Shop0")
+        assert alert["subject"] == "LOW [drift] Shop0 us-east-1: tag Cost was added (Queue); 1 critical open"
+
     def test_end_in_all_stacks_is_sent_and_a_return_alerts_again(self, fleet: Shops) -> None:
         self.tag(fleet, "Shop0", "Shop1")
         alerts = self.tag(fleet, "Shop0", "Shop1", value="") + self.tag(fleet, "Shop2")
@@ -233,12 +309,12 @@ class TestRoutes:
             ["urgent"],
         )
 
-    def test_failed_email_does_not_page_again(self, fleet: Shops) -> None:
+    def test_failed_email_repeats_neither_the_page_nor_the_chat_message(self, fleet: Shops) -> None:
         fleet.connect_topics()
         fleet.edit("Shop0", Policy=PUBLIC)
         with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
             fleet.run()
-        assert list_topics(fleet.run()) == ["urgent", "chat", "chat", "alerts"]
+        assert list_topics(fleet.run()) == ALL_TOPICS
 
     def test_failed_chat_message_is_reported_and_retried(self, fleet: Shops) -> None:
         fleet.connect_topics()

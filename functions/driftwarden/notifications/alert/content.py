@@ -133,6 +133,7 @@ def _build_tracked_fields(summary: AlertSummary, finding: TrackedFinding) -> dic
         "constructPath": finding.construct_path,
         "reason": finding.end_reason,
         "remainsLive": finding.remains_live,
+        "drift": finding.remains_live and finding.reason,
         "physicalId": finding.remains_live and finding.physical_id,
         "suppression": finding.suppression and dump_record(replace(finding.suppression, unknown_fields=None)),
         "update": finding.type and summary.updates.get(finding.key),

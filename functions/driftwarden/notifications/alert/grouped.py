@@ -181,6 +181,10 @@ class _GroupedAlert:
             prefix = "has ended: " if first.change == "transient" else ""
             findings = filter(None, map(self._find, groups[0][: _LIST_LIMITS[0]]))
             texts = [*dict.fromkeys(prefix + remove_details(f.description) for f in findings)] or texts
+        if first.stack is None and isinstance(first.item, Notice):
+            texts = [
+                update.item.message.rstrip(".") for update in groups[0] if isinstance(update.item, Notice)
+            ]
         if not (texts[1:] or groups[1:]):
             return Headline(texts[0], counts=_format_scope(message.updates))
         noun = "finding" if message.grouping in ("inventory", "reminder") else "update"

@@ -151,12 +151,28 @@ class AlertSummary:
 
     @cached_property
     def headline(self) -> Headline:
+        """What the alert is about. It also counts the stack's open findings if they are more severe."""
+        headline, level = self._build_headline(), self.level
+        worst = min((finding.level for finding in self._also_open), key=lambda own: own.rank, default=None)
+        if worst is None or (level and level.is_at_least(worst)):
+            return headline
+        count = sum(finding.level is worst for finding in self._also_open)
+        return headline._replace(counts=f"{headline.counts}; {count:,} {worst} open")
+
+    @cached_property
+    def _also_open(self) -> list[TrackedFinding]:
+        others = (*self.changes.unchanged, *self.changes.deferred, *self.changes.unscanned)
+        return [finding for finding in others if finding.is_open and finding.type]
+
+    def _build_headline(self) -> Headline:
         """The sentence of the most severe open, accepted or transient finding, or else what happened."""
+        is_critical = self.level is SeverityLevel.CRITICAL
         if self.document.destroyed:
-            return Headline("no longer exists")
+            return Headline("no longer exists", counts=", with a critical finding" if is_critical else "")
         if error := self.document.error:
             denial = "access was denied" if mentions_denial(error.message) else ""
-            return Headline("the scan failed", _FAILURE_CAUSES.get(error.error_class, denial))
+            cause = _FAILURE_CAUSES.get(error.error_class, denial)
+            return Headline("the scan failed", cause, ", with a critical finding" if is_critical else "")
         counts = Counter(word for word, _ in self.items)
         findings = ((word, item) for word, item in self.items if isinstance(item, TrackedFinding))
         live = [
@@ -186,9 +202,8 @@ class AlertSummary:
     def list_notes(self) -> list[str]:
         """List the lines about what else the stack has, and about the conditions of the scan."""
         document, changes = self.document, self.changes
-        others = (*changes.unchanged, *changes.deferred, *changes.unscanned)
         counts = {
-            "Also open": format_levels(f.level for f in others if f.is_open and f.type),
+            "Also open": format_levels(finding.level for finding in self._also_open),
             "Suppressed": format_levels(finding.level for finding in changes.suppressed),
             "Not compared": "" if self.uncompared else f"{len(document.uncompared) or ''}",
         }

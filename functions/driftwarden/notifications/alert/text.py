@@ -141,7 +141,8 @@ def _describe_ended(entry: Mapping[str, Any]) -> _Item:
         return _Item(f"{entry['reason'].capitalize()}.")
     level = entry["severity"]
     label = f"{level.upper()}, not fixed" if "remainsLive" in entry else f"Ended (was {level})"
-    return _describe(entry, entry["path"], f"{label}: {entry['reason']}.")
+    change = ": ".join(filter(None, (entry["path"], entry.get("drift"))))
+    return _describe(entry, change, f"{label}: {entry['reason']}.")
 
 
 def _describe(entry: Mapping[str, Any], change: str, rating: str) -> _Item:

@@ -1,0 +1,47 @@
+"""Tracks how long a stack's scans have compared nothing."""
+
+from typing import Final
+
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.model import Outcome, SeverityLevel
+from driftwarden.findings.facts import RUNS_BEFORE_URGENT, Problem
+from driftwarden.findings.history import FindingHistory
+from driftwarden.reports.document import ScanReport
+
+_KEY: Final = "unreadable"
+
+
+def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history with `failed_scans`, and with a problem if its resources stay unreadable.
+
+    The first such scan is alerted only as incomplete, because throttling can cause it.
+    """
+    if document.is_partial or document.during_deployment:
+        return history
+    is_unreadable = _has_read_nothing(document) and any(history.coverage.values())
+    has_failed = bool(document.error) and not document.destroyed
+    count = history.failed_scans + 1 if is_unreadable or has_failed else 0
+    history = history.model_copy(update={"failed_scans": count})
+    found = [_describe_problem(history, document)] if is_unreadable and count >= RUNS_BEFORE_URGENT else []
+    return history.track_problems(found, lambda p: p.key == _KEY and not has_failed, document.finished_at)
+
+
+def _has_read_nothing(document: ScanReport) -> bool:
+    """A single unreadable resource is an ordinary gap, even if its stack has no other."""
+    resources = [r for r in document.resources if r.outcome not in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
+    return len(resources) > 1 and all(
+        r.outcome is Outcome.NOT_COMPARED and is_incomplete(r) for r in resources
+    )
+
+
+def _describe_problem(history: FindingHistory, document: ScanReport) -> Problem:
+    return Problem(
+        key=_KEY,
+        kind="failed",
+        severity=SeverityLevel.HIGH,
+        summary="no resource can be read",
+        message="".join(history.last_scan.gaps[:1] if history.last_scan else ()),
+        is_lost_watch=True,
+        since=document.finished_at,
+        runs=history.failed_scans,
+    )
