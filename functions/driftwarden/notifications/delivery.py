@@ -50,7 +50,7 @@ class DeliveryOutcome(Generic[R]):
         errors: Redacted messages.
         failures: Those `errors` that no other alert or alarm reports.
         has_failed: A message could not be published to an owner's, the shared or the urgent topic.
-        lacks_subscriber: A topic has no confirmed subscriber.
+        lacks_subscriber: An owner's or the shared topic has no confirmed subscriber.
     """
 
     scope: StoredRecord[R]
@@ -249,7 +249,7 @@ class _Delivery(Generic[R]):
             yield failures
         except Exception as error:
             failures.append(error)
-            self.outcome.lacks_subscriber |= isinstance(error, NoSubscriber)
+            self.outcome.lacks_subscriber |= isinstance(error, NoSubscriber) and not is_reported
             self.outcome.errors.append(text := self._context.redactor.sanitize_text(summarize_error(error)))
             self.outcome.failures += [] if is_reported or isinstance(error, NoSubscriber) else [text]
             log.error("%s", text, exc_info=not isinstance(error, DriftwardenError))  # noqa: TRY400
