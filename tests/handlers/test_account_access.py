@@ -9,7 +9,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from driftwarden.core.errors import PublishError
+from driftwarden.core.errors import DriftwardenError
 from tests.handlers.conftest import build_state_key
 
 ACCOUNT = "444455556666"
@@ -54,7 +54,7 @@ def account(harness: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
 def test_alerts_once_on_failure_and_once_on_recovery(account: MemberAccount) -> None:
     (failure,) = account.scan_all()
     assert (failure["kind"], failure["account"], failure["change"]) == ("account", ACCOUNT, "new")
-    assert f"The role {ROLE} could not be assumed" in failure["reason"]
+    assert f"The role {ROLE} could not be assumed" in failure["findings"][0]["message"]
     assert account.scan_all() == []
     account.role_denied = False
     (recovery,) = account.scan_all()
@@ -89,7 +89,7 @@ def test_failed_alert_is_retried_by_next_scan(
             return original(client, operation, parameters)
 
         patched.setattr(BaseClient, "_make_api_call", call)
-        with pytest.raises(PublishError):
+        with pytest.raises(DriftwardenError, match=r"Publish to .* failed"):
             account.scan_all()
     assert [alert["kind"] for alert in account.scan_all()] == ["account"]
 
@@ -103,11 +103,12 @@ def test_secret_in_error_is_redacted(account: MemberAccount) -> None:
 
 
 @pytest.mark.parametrize("role_denied", [True, False])
-def test_corrupt_marker_is_reported_and_copied(account: MemberAccount, *, role_denied: bool) -> None:
+def test_corrupt_record_is_reported_and_copied(account: MemberAccount, *, role_denied: bool) -> None:
     account.scan_all()
     (key,) = (key for key in account.harness.stored() if key.startswith("accounts/"))
     account.harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
     account.role_denied = role_denied
-    (alert,) = account.scan_all()
+    alerts = {alert["kind"]: alert for alert in account.scan_all()}
+    assert alerts.keys() == {"notice", *(["account"] if role_denied else [])}
     (copy,) = (key for key in account.harness.stored() if "/replaced/" in key)
-    assert copy in alert["reason"]
+    assert copy in alerts["notice"]["findings"][0]["message"]

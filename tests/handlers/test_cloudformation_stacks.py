@@ -9,6 +9,9 @@ import boto3
 import pytest
 
 import process_change_events.routing
+from driftwarden.aws.clients import Clients
+from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.reports.storage.s3 import ReportBucket
 from tests.handlers.conftest import ACCOUNT, build_state_key
 from tests.handlers.test_coordinate_fleet import OWN_READER_ARN, FleetHarness
 from tests.handlers.test_process_change_events import ChangeEventHarness, make_write_event
@@ -118,7 +121,9 @@ def test_removing_a_nested_stack_closes_its_findings(shop: Shop) -> None:
     shop.edit(DelaySeconds="9")
     assert shop.scan() == (1, ["drift"])
     shop.cloudformation.deploy("Shop", {"Hook": ("Custom::Hook", "hook", {})})
-    assert "ended" in shop.scan()[1]
+    assert shop.scan()[1] == ["destroyed"]
+    history = shop.harness.report(f"findings/{ACCOUNT}/us-east-1/cfn.Shop~Data.json")
+    assert [finding["state"] for finding in history["findings"]] == ["removed"]
 
 
 def test_change_event_waits_for_the_update_and_then_alerts(
@@ -161,11 +166,17 @@ def discover_stacks(fleet: FleetHarness) -> list[str]:
     return sorted(f"{member['source']} {member['stack']}" for member in members)
 
 
+def list_stored_messages(fleet: FleetHarness) -> list[str]:
+    """Return the problems and notices that the discovery has left for the summary to send."""
+    state = locate_alert_state(ReportBucket(Clients(), "reports"), fleet.table["name"]).load().record
+    return [*(item.message for item in state.problems), *(item.message for item in state.pending_notices)]
+
+
 def test_fleet_without_a_source_covers_both_and_needs_no_state_bucket(
     shop: Shop, fleet: FleetHarness
 ) -> None:
     del fleet.table["source"]
-    assert (discover_stacks(fleet), shop.receive_kinds()) == (["cloudformation Shop"], [])
+    assert (discover_stacks(fleet), list_stored_messages(fleet)) == (["cloudformation Shop"], [])
     state = {"Bucket": f"cdkd-state-{ACCOUNT}", "Key": build_state_key("Shop")}
     shop.harness.s3.create_bucket(Bucket=state["Bucket"])
     shop.harness.s3.put_object(**state, Body='{"version":8,"resources":{}}')
@@ -173,8 +184,8 @@ def test_fleet_without_a_source_covers_both_and_needs_no_state_bucket(
     shop.harness.s3.delete_object(**state)
     shop.harness.s3.delete_bucket(Bucket=state["Bucket"])
     assert discover_stacks(fleet) == ["cdkd Shop", "cloudformation Shop"]
-    (alert,) = shop.harness.alerts()
-    assert "There is no state bucket" in alert["Message"]
+    (message,) = list_stored_messages(fleet)
+    assert "There is no state bucket" in message
 
 
 @pytest.mark.parametrize(
@@ -197,7 +208,7 @@ def test_fleet_leaves_stacks_to_their_other_scanner_without_an_alert(
     assert len(discover_stacks(fleet)) == 2
     fleet.event_overrides = others
     assert discover_stacks(fleet) == [f"cloudformation {name}" for name in expected]
-    assert shop.receive_kinds() == []
+    assert list_stored_messages(fleet) == []
 
 
 @pytest.mark.parametrize(("operation", "found"), [("ListStacks", 0), ("ListStackResources", 1)])
@@ -209,5 +220,6 @@ def test_denied_listing_removes_no_stack_from_the_fleet(
     shop.cloudformation.errors[operation] = "AccessDenied"
     assert fleet.run_step("discover")["found"] == found
     assert len(shop.harness.report("fleets/shops/inventory.json")["members"]) == 2
-    (alert,) = shop.harness.alerts()
-    assert f"cloudformation:{operation}" in alert["Message"]
+    messages = list_stored_messages(fleet)
+    assert messages
+    assert all(f"cloudformation:{operation}" in message for message in messages)

@@ -14,12 +14,13 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from coordinate_fleet.listings import create_discovery_clients
-from coordinate_fleet.notification import build_inventory_notification
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import DriftwardenError, PublishError, UsageError
-from driftwarden.fleet.inventory import DiscoveryFailure, InventoryChanges, StackInventory
+from driftwarden.core.errors import DriftwardenError, UsageError
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.facts import Problem
+from driftwarden.fleet.alert_state import AlertState
 from driftwarden.notifications.alert.message import MAX_BYTES
-from driftwarden.secrets.redact import Redactor
+from driftwarden.reports.storage.conditional import get_versioned
 from tests.handlers.conftest import build_state_key
 
 ACCOUNTS = ("444455556666", "777788889999")
@@ -29,6 +30,11 @@ SECRET = "correct-horse/battery+staple"
 
 def build_role_arn(account: str) -> str:
     return f"arn:aws:iam::{account}:role/driftwarden-reader"
+
+
+def list_messages(alert: dict[str, Any]) -> list[str]:
+    """Return the texts of the problems and notices in the JSON of a grouped alert."""
+    return [finding["message"] for finding in alert["findings"]]
 
 
 class FleetHarness:
@@ -90,6 +96,10 @@ class FleetHarness:
         (message,) = self.harness.sqs.receive_message(QueueUrl=queue)["Messages"]
         return str(message["Body"])
 
+    def receive_alerts(self) -> list[dict[str, Any]]:
+        """Return the JSON of the alerts since the last call."""
+        return [json.loads(alert["Message"]) for alert in self.harness.alerts()]
+
     def run_step(self, name: str) -> dict[str, Any]:
         event = {
             "step": name,
@@ -128,7 +138,10 @@ class FleetHarness:
     def run(self) -> dict[str, Any]:
         """Discover, scan and summarize, as the state machine does."""
         self._runs += 1
-        discovery = self.run_step("discover")
+        return self.finish_run(self.run_step("discover"))
+
+    def finish_run(self, discovery: dict[str, Any]) -> dict[str, Any]:
+        """Scan the stacks in a response of the discovery step, and summarize."""
         regions = map(json.loads, self.harness.body(discovery["regions"]).splitlines())
         lines = [line for region in regions for line in self.harness.body(region["key"]).splitlines()]
         assert len(lines) == discovery["found"]
@@ -188,8 +201,8 @@ def test_invalid_names_are_one_gap_of_their_account(fleet: FleetHarness) -> None
         fleet.deploy(account, "Shop")
     totals = fleet.run()["totals"]
     assert (totals["stacks"], totals["notScanned"]) == (2, 0)
-    (alert,) = fleet.harness.alerts()
-    (gap,) = json.loads(alert["Message"])["unreadable"]
+    (alert,) = fleet.receive_alerts()
+    (gap,) = list_messages(alert)
     assert f"{ACCOUNTS[0]}:role/driftwarden-reader, invalid names: 3 stack(s)" in gap
 
 
@@ -221,8 +234,10 @@ def test_failed_shard_affects_only_its_accounts(fleet: FleetHarness) -> None:
     fleet.event_overrides = {"shards": [0, 1], "shard": 1}
     fleet.run_step("list")
     assert [[scan["account"] for scan in group] for group in fleet.list_groups()] == [[ACCOUNTS[1]]]
-    (alert,) = fleet.harness.alerts()
-    assert ACCOUNTS[0] in alert["Message"]
+    fleet.finish_run(fleet.run_step("discover"))
+    (alert,) = fleet.receive_alerts()
+    (gap,) = list_messages(alert)
+    assert ACCOUNTS[0] in gap
 
 
 def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarness) -> None:
@@ -234,9 +249,8 @@ def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarnes
     )
     response = fleet.run()
     assert [row["stack"] for row in fleet.harness.report(response["report"])["stacks"]] == ["New"]
-    (alert,) = fleet.harness.alerts()
-    payload = json.loads(alert["Message"])
-    assert payload["vanished"] == [f"Old in us-east-1 of account {ACCOUNTS[0]}"]
+    (alert,) = fleet.receive_alerts()
+    assert (alert["kind"], alert["stack"], alert["account"]) == ("destroyed", "Old", ACCOUNTS[0])
     fleet.run()
     assert fleet.harness.alerts() == []
 
@@ -251,12 +265,11 @@ def test_a_run_without_subscribers_completes_and_its_alerts_stay_due(fleet: Flee
     )
     fleet.client(ACCOUNTS[1], "s3").delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
     assert fleet.run()["totals"]["stacks"] == 1
-    assert fleet.harness.count_metric("AlertsWithoutSubscriber") >= 2
+    assert fleet.harness.count_metric("AlertsWithoutSubscriber") == 1
     fleet.harness.subscribe()
     fleet.run()
-    messages = {(body := json.loads(alert["Message"]))["kind"]: body for alert in fleet.harness.alerts()}
-    assert set(messages) == {"fleet", "drift"}
-    assert (messages["fleet"]["vanishedCount"], messages["fleet"]["unreadableCount"]) == (1, 1)
+    alerts = [(alert["kind"], alert.get("stack")) for alert in fleet.receive_alerts()]
+    assert sorted(alerts) == [("destroyed", "Old"), ("drift", "Edited"), ("fleet", None)]
     fleet.run()
     assert fleet.harness.alerts() == []
 
@@ -301,22 +314,30 @@ def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     assert sources[0] == f"fleet shops, role {build_role_arn(ACCOUNTS[1])}"
     assert not [source for source in sources[1:] if "fleet shops" in source]
     assert response["totals"]["stacks"] == 3
-    (alert,) = fleet.harness.alerts()
-    assert json.loads(alert["Message"])["unreadableCount"] == 1
+    (alert,) = fleet.receive_alerts()
+    (gap,) = list_messages(alert)
+    assert gap.startswith(sources[0])
 
 
-def test_many_failures_fit_in_one_message() -> None:
-    failures = tuple(
-        DiscoveryFailure(source=build_role_arn(str(300_000_000_000 + n)), reason="denied, " * 80)
-        for n in range(300)
-    )
-    changes = InventoryChanges(
-        inventory=StackInventory(fleet="shops"), discovered=(), new=(), removed=(), new_failures=failures
-    )
-    alert = build_inventory_notification(changes, "run-1", Redactor())
-    assert len(alert.to_sns_message()) <= MAX_BYTES
-    payload = json.loads(alert.json)
-    assert (payload["unreadableCount"], len(payload["unreadable"])) == (300, 20)
+def test_many_failures_fit_in_one_message(fleet: FleetHarness) -> None:
+    fleet.run_step("discover")
+    problems = [
+        Problem(
+            key=str(number),
+            kind="fleet",
+            severity=SeverityLevel.MEDIUM,
+            summary="a location cannot be read",
+            message=f"{number}: {'denied, ' * 200}",
+            since="2025-01-01T00:00:00Z",
+        )
+        for number in range(300)
+    ]
+    state = AlertState(problems=problems).to_json_bytes()
+    fleet.harness.s3.put_object(Bucket="reports", Key="fleets/shops/alerts.json", Body=state)
+    fleet.run_step("summarize")
+    (alert,) = fleet.receive_alerts()
+    assert len(json.dumps(alert)) <= MAX_BYTES
+    assert alert["updateCount"] == 300 > len(alert["findings"]) >= 20
 
 
 def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:
@@ -347,11 +368,8 @@ def test_owner_tag_persists_across_scans(fleet: FleetHarness) -> None:
     with pytest.raises(DriftwardenError):
         fleet.run()
     fleet.run_step("summarize")
-    payload = [alert["MessageAttributes"] for alert in fleet.harness.alerts()]
-    assert [(item["kind"]["Value"], item["owner"]["Value"]) for item in payload] == [
-        ("drift", "shop"),
-        ("failed", "shop"),
-    ]
+    _inventory, failure = fleet.receive_alerts()
+    assert (failure["kind"], failure["owner"]) == ("failed", "shop")
 
 
 class TestAlerts:
@@ -379,7 +397,10 @@ class TestAlerts:
         )
         fleet.run()
         (alert,) = harness.alerts()
-        assert alert["MessageAttributes"]["stack"] == {"Type": "String.Array", "Value": '["Shop1", "Shop2"]'}
+        assert alert["MessageAttributes"]["stack"] == {
+            "Type": "String.Array",
+            "Value": '["Billing", "Shop1", "Shop2"]',
+        }
         assert len(alert["MessageAttributes"]) <= 10, "raw delivery to SQS discards a message with more"
 
     def test_account_that_becomes_readable_later_gets_its_own_inventory(self, fleet: FleetHarness) -> None:
@@ -392,10 +413,10 @@ class TestAlerts:
         for account in ACCOUNTS:
             fleet.deploy(account, "Later", VisibilityTimeout=60)
         fleet.run()
-        alerts = [json.loads(alert["Message"]) for alert in fleet.harness.alerts()]
-        assert {a["account"]: a.get("grouping") for a in alerts} == {
-            ACCOUNTS[0]: None,
-            ACCOUNTS[1]: "inventory",
+        assert {(a.get("account"), a["change"], a.get("grouping")) for a in fleet.receive_alerts()} == {
+            (ACCOUNTS[0], "new", None),
+            (ACCOUNTS[1], "new", "inventory"),
+            (None, "resolved", "cause"),
         }
 
     def test_corrupt_objects_are_reported_and_kept(self, fleet: FleetHarness) -> None:
@@ -409,8 +430,13 @@ class TestAlerts:
         assert sum("is corrupt" in alert["Message"] for alert in harness.alerts()) == 2
         assert [harness.body(key) for key in harness.stored() if "/replaced/" in key] == ["{", "{"]
 
-    def test_omits_inaccessible_account(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
-        fleet.deploy(ACCOUNTS[1], "Far")
+    def test_stacks_of_an_inaccessible_account_share_one_alert(
+        self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        for name in ("Far", "Farther"):
+            fleet.deploy(ACCOUNTS[1], name)
+        fleet.run()
+        fleet.receive_alerts()
         real = BaseClient._make_api_call
 
         def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
@@ -423,9 +449,9 @@ class TestAlerts:
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
         fleet.run()
-        payload = [json.loads(alert["Message"]) for alert in fleet.harness.alerts()]
-        assert sorted(alert["kind"] for alert in payload) == ["account", "drift", "drift"]
-        assert "Far" not in json.dumps(payload)
+        (alert,) = fleet.receive_alerts()
+        assert (alert["kind"], alert["severity"], alert["stackCount"]) == ("failed", "high", 2)
+        assert f"The role {build_role_arn(ACCOUNTS[1])} could not be assumed" in "".join(alert["notes"])
 
     def test_secret_in_owner_tag_is_redacted(
         self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
@@ -446,12 +472,9 @@ class TestAlerts:
     ) -> None:
         fleet.run()
         fleet.run_step("summarize")
-        monkeypatch.setattr("driftwarden.findings.store.get_versioned", _fail_publish)
+        monkeypatch.setattr("driftwarden.findings.store.get_versioned", get := Mock(wraps=get_versioned))
         assert fleet.run_step("summarize")["totals"]["notScanned"] == 0
-
-
-def _fail_publish(*_: Any, **__: Any) -> None:
-    raise PublishError("not today")
+        assert {call.args[1].partition("/")[0] for call in get.call_args_list} == {"fleets", "rules"}
 
 
 @pytest.mark.parametrize(

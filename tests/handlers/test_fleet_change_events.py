@@ -31,7 +31,13 @@ from tests.handlers.test_process_change_events import ChangeEventHarness, make_w
 MEMBER = ACCOUNTS[0]
 CLOCK_USERS = (
     "scan_stack.run",
-    "scan_stack.rule_changes",
+    "scan_stack.alerts",
+    "scan_stack.comparison",
+    "scan_stack.context",
+    "scan_stack.lease",
+    "scan_stack.rules",
+    "coordinate_fleet.alerts",
+    "coordinate_fleet.discover",
     "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
     "driftwarden.fleet.marks",
@@ -46,7 +52,7 @@ class EventFleet(FleetHarness):
         self.changes = ChangeEventHarness(harness, monkeypatch)
         self.table["role_arns"] = [build_role_arn(MEMBER)]
         self.event_overrides = {
-            "connections": {"changesQueue": "changes"},
+            "connections": {"changesQueue": "changes", "alertsQueue": "alerts"},
             "executionInput": {"scheduledTime": "2026-03-01T00:00:00Z"},
         }
         self.started = datetime(2026, 3, 1, tzinfo=UTC)
@@ -54,6 +60,7 @@ class EventFleet(FleetHarness):
         for module in CLOCK_USERS:
             monkeypatch.setattr(f"{module}.datetime", clock)
         harness.sqs.create_queue(QueueName="changes")
+        harness.sqs.create_queue(QueueName="alerts")
         harness.sqs.create_queue(QueueName="scans.fifo", Attributes={"FifoQueue": "true"})
         self.queue = self.deploy(MEMBER, "Shop")
         self.history: list[dict[str, Any]] = []
@@ -123,6 +130,15 @@ class EventFleet(FleetHarness):
         sqs.delete_message(QueueUrl="scans.fifo", ReceiptHandle=message["ReceiptHandle"])
         return dict(self.harness.invoke({"Records": [{"body": message["Body"]}]}))
 
+    def send_requested_alerts(self) -> None:
+        """Invoke the coordinator with the requests in the alerts queue, if there are any."""
+        sqs, records = self.harness.sqs, []
+        for message in sqs.receive_message(QueueUrl="alerts", MaxNumberOfMessages=10).get("Messages", []):
+            sqs.delete_message(QueueUrl="alerts", ReceiptHandle=message["ReceiptHandle"])
+            records.append({"body": message["Body"]})
+        if records:
+            self.invoke({"Records": records})
+
 
 @pytest.fixture
 def fleet(harness: Any, monkeypatch: pytest.MonkeyPatch) -> EventFleet:
@@ -140,7 +156,10 @@ def test_event_alerts_the_edit_of_a_discovered_stack(fleet: EventFleet) -> None:
     assert fleet.send_event(sender=ACCOUNTS[1]) == 0, "an account cannot send events about another"
     fleet.edit()
     assert fleet.send_event() == 1
-    assert fleet.scan_from_queue()["alerted"]
+    fleet.scan_from_queue()
+    fleet.send_requested_alerts()
+    (alert,) = fleet.harness.alerts()
+    assert "VisibilityTimeout" in alert["Message"]
     assert not fleet.is_scanned()
     fleet.queue = fleet.deploy(MEMBER, "Later")
     assert fleet.is_scanned()
@@ -252,7 +271,7 @@ def test_marked_resource_is_read_again_until_an_outage_ends(fleet: EventFleet) -
 def test_changes_of_an_ignore_file_beyond_the_limit_are_sent_together_by_the_next_run(
     fleet: EventFleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.notifications.rule_changes._MESSAGES_PER_HOUR", 1)
+    monkeypatch.setattr("driftwarden.notifications.policy._NOTICE_MESSAGES", 1)
     for name in ("First", "Second", "Third"):
         rule = f'[[ignore]]\ntype = "*"\npath = "Tags.{name}"\nreason = "billing"\n'
         fleet.client(MEMBER, "s3").put_object(
@@ -260,8 +279,9 @@ def test_changes_of_an_ignore_file_beyond_the_limit_are_sent_together_by_the_nex
         )
         fleet.send_event()
         fleet.scan_from_queue()
+        fleet.send_requested_alerts()
     assert len(fleet.harness.alerts()) == 1
-    assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
+    assert [fleet.is_scanned(), fleet.is_scanned()] == [False, False]
     (alert,) = fleet.harness.alerts()
     assert "Tags.Second" in alert["Message"]
     assert "Tags.Third" in alert["Message"]
@@ -426,4 +446,5 @@ def test_event_of_a_destroyed_stack_sends_no_failure_alert(fleet: EventFleet) ->
     s3.delete_object(Bucket=f"cdkd-state-{MEMBER}", Key="cdkd/Shop/us-east-1/state.json")
     fleet.send_event()
     assert "no longer exists" in fleet.scan_from_queue()["skipped"]
+    fleet.send_requested_alerts()
     assert fleet.harness.alerts() == []

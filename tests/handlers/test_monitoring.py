@@ -111,6 +111,8 @@ def test_a_chat_topic_needs_a_channel_only_if_chat_was_configured(
     monkeypatch.setenv(INSTALLATION_ENV_VAR, installation)
     failures = int(installation is Installation.CONFIG_FILE)
     assert len(harness.invoke(event)["problems"]) == failures
+    # The next delivery announces that chat failed.
+    harness.invoke(event, request_id="request-2")
     assert (len(harness.alerts()), harness.count_metric(METRIC)) == (1 + failures, 0)
 
 

@@ -20,7 +20,7 @@ from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
-from tests.handlers.test_coordinate_fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness
+from tests.handlers.test_coordinate_fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness, list_messages
 
 ORGANIZATION, SHOPS, NESTED, OTHER = (
     "o-a1b2c3d4e5",
@@ -91,12 +91,16 @@ class Organization:
         for shard in fleet.event_overrides["shards"]:
             fleet.event_overrides["shard"] = shard
             fleet.run_step("list")
-        regions = map(json.loads, fleet.harness.body(fleet.run_step("discover")["regions"]).splitlines())
+        self._discovery = fleet.run_step("discover")
+        regions = map(json.loads, fleet.harness.body(self._discovery["regions"]).splitlines())
         scans = (line for region in regions for line in fleet.harness.body(region["key"]).splitlines())
         return sorted(json.loads(scan)["account"] for scan in scans)
 
-    def receive_alerts(self) -> list[dict[str, Any]]:
-        return [json.loads(alert["Message"]) for alert in self.fleet.harness.alerts()]
+    def run(self) -> tuple[list[str], list[dict[str, Any]]]:
+        """Run all steps, and return each scan's account and the alerts."""
+        accounts = self.discover()
+        self.fleet.finish_run(self._discovery)
+        return accounts, self.fleet.receive_alerts()
 
 
 @pytest.fixture
@@ -113,15 +117,16 @@ def organization(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Organization:
 
 def test_an_account_is_scanned_while_it_is_active_and_below_the_unit(organization: Organization) -> None:
     organization.accounts[SECOND] = (OTHER, "ACTIVE")
-    assert organization.discover() == [FIRST]
-    report = organization.fleet.harness.report(organization.fleet.run_step("summarize")["report"])
+    assert organization.run() == ([FIRST], [])
+    report = organization.fleet.harness.report("fleets/shops/latest.json")
     assert [item["account"] for item in report["unwatched"]] == [SECOND]
     organization.accounts[SECOND] = (NESTED, "ACTIVE")
-    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    assert organization.run() == ([FIRST, SECOND], [])
     organization.accounts[FIRST] = (SHOPS, "SUSPENDED")
-    assert organization.discover() == [SECOND]
-    (alert,) = organization.receive_alerts()
-    assert (alert["vanished"], alert["unreadable"]) == ([f"Shop in us-east-1 of account {FIRST}"], [])
+    accounts, (alert,) = organization.run()
+    (message,) = list_messages(alert)
+    assert accounts == [SECOND]
+    assert message.startswith(f"Shop in us-east-1 of account {FIRST} is no longer watched")
 
 
 def test_an_empty_organization_does_not_scan_the_hub(organization: Organization) -> None:
@@ -131,24 +136,24 @@ def test_an_empty_organization_does_not_scan_the_hub(organization: Organization)
         StackName="Hub", TemplateBody=json.dumps({"Resources": {"Queue": {"Type": "AWS::SQS::Queue"}}})
     )
     organization.fleet.table |= {"source": "cloudformation", "regions": ["us-east-1"]}
-    assert (organization.discover(), organization.receive_alerts()) == ([], [])
+    assert organization.run() == ([], [])
 
 
 def test_a_failed_or_incomplete_listing_removes_no_account(organization: Organization) -> None:
-    organization.discover()
+    organization.run()
     organization.moving = {SECOND}
-    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    assert organization.run() == ([FIRST, SECOND], [])
     organization.error = "TooManyRequestsException"
-    assert organization.discover() == organization.discover() == [FIRST, SECOND]
-    (alert,) = organization.receive_alerts()
-    assert (alert["vanishedCount"], alert["unreadableCount"]) == (0, 1)
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["kind"], alert["updateCount"]) == ([FIRST, SECOND], "fleet", 1)
+    assert organization.run() == ([FIRST, SECOND], [])
 
 
 def test_a_missing_management_template_alerts_once_with_the_fix(organization: Organization) -> None:
     organization.denied = {MANAGEMENT}
-    assert organization.discover() == organization.discover() == []
-    (alert,) = organization.receive_alerts()
-    assert "driftwarden-organization is deployed in the management account" in alert["unreadable"][0]
+    accounts, (alert,) = organization.run()
+    assert (accounts, organization.run()) == ([], ([], []))
+    assert "driftwarden-organization is deployed in the management account" in list_messages(alert)[0]
 
 
 def test_an_upgrade_loses_no_stack_while_the_stack_sets_are_replaced(
@@ -156,13 +161,14 @@ def test_an_upgrade_loses_no_stack_while_the_stack_sets_are_replaced(
 ) -> None:
     monkeypatch.setattr(inventory, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
     organization.is_delegated, organization.denied = True, {MANAGEMENT}
-    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    assert organization.run() == ([FIRST, SECOND], [])
     organization.denied = {MANAGEMENT, FIRST, SECOND}
-    assert organization.discover() == []
-    (alert,) = organization.receive_alerts()
-    assert (alert["vanishedCount"], alert["unreadableCount"], alert["watched"]) == (0, 2, 2)
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["kind"], alert["severity"], alert["updateCount"]) == ([], "fleet", "high", 2)
+    assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["members"]) == 2
     organization.is_delegated, organization.denied = False, set()
-    assert (organization.discover(), organization.receive_alerts()) == ([FIRST, SECOND], [])
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["change"], alert["updateCount"]) == ([FIRST, SECOND], "resolved", 2)
 
 
 def test_a_new_account_alerts_once_after_the_stack_set_had_time(
@@ -171,14 +177,13 @@ def test_a_new_account_alerts_once_after_the_stack_set_had_time(
     del organization.fleet.table["source"]
     organization.fleet.table["regions"] = ["us-east-1"]
     organization.denied = {SECOND}
-    assert (organization.discover(), organization.receive_alerts()) == ([FIRST], [])
+    assert organization.run() == ([FIRST], [])
     assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["gaps"]) == 1
     monkeypatch.setattr(inventory, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
-    organization.discover()
-    organization.discover()
-    (alert,) = organization.receive_alerts()
-    assert alert["unreadableCount"] == 1
-    assert SECOND in alert["unreadable"][0]
+    _, (alert,) = organization.run()
+    (message,) = list_messages(alert)
+    assert SECOND in message
+    assert organization.run() == ([FIRST], [])
 
 
 def test_stacks_of_an_unreadable_account_do_not_keep_the_alarm_on(organization: Organization) -> None:

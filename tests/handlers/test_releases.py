@@ -15,19 +15,17 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.facts import AccountRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.scan_lease import _StoredLease
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import FleetReport
-from driftwarden.notifications.account_access import AccountAccessTracker, _AlertMarker
-from driftwarden.notifications.bursts import BurstRecord
 from driftwarden.remediation.approval.documents import DOCUMENT_MODELS
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
@@ -44,11 +42,12 @@ from tests.handlers.stored_objects import (
     read_bucket,
     record_objects,
 )
-from tests.handlers.test_coordinate_fleet import ACCOUNTS, FleetHarness, build_role_arn, fleet
+from tests.handlers.test_account_access import MemberAccount, account
+from tests.handlers.test_coordinate_fleet import ACCOUNTS, FleetHarness, fleet
 from tests.handlers.test_organization import FIRST, SECOND, Organization, organization
 from tests.unit.test_architecture import SOURCES
 
-__all__ = ["fleet", "organization"]
+__all__ = ["account", "fleet", "organization"]
 
 INVENTORY, FLEET_REPORT = "fleets/shops/inventory.json", "fleets/shops/latest.json"
 ALERT_STATE = "fleets/shops/alerts.json"
@@ -56,10 +55,9 @@ MODELS: dict[str, type[VersionedModel]] = {
     **{f"{name}s/": model for name, model in DOCUMENT_MODELS.items()},
     **dict.fromkeys(("acceptances/", "cdkd/_driftwarden/acceptances/"), AcceptanceDocument),
     **dict.fromkeys(("latest/", "reports/"), ScanReport),
-    "accounts/": _AlertMarker,
+    "accounts/": AccountRecord,
     "events/": FindingEvent,
     "findings/": FindingHistory,
-    "fleets/all/bursts.json": BurstRecord,
     "names/": ResourceIndex,
     "ownership/": _Header,
     "rules/": RuleRecord,
@@ -75,7 +73,9 @@ MODELS: dict[str, type[VersionedModel]] = {
 
 
 def test_every_stored_object_is_listed() -> None:
-    declared = re.findall(r"^class (\w+)\(VersionedModel\)", "\n".join(SOURCES.values()), re.MULTILINE)
+    declared = re.findall(
+        r"^class (\w+)\((?:VersionedModel|FactRecord)\)", "\n".join(SOURCES.values()), re.MULTILINE
+    )
     assert set(declared) - {base.__name__ for model in MODELS.values() for base in model.__mro__} == set()
 
 
@@ -123,23 +123,28 @@ def test_fleet_stores_the_accounts_of_its_organization(organization: Organizatio
     assert OrganizationAccounts.parse(body).accounts == [FIRST, SECOND]
 
 
-def test_account_marker_keeps_unknown_fields(harness: Any) -> None:
-    clients = get_default_clients()
-    tracker = AccountAccessTracker(
-        clients=clients,
-        bucket=ReportBucket(clients, "reports"),
-        topic_arn=harness.topic,
-        role_arn=build_role_arn(ACCOUNTS[0]),
-        corrupt_prefix="replaced/",
-    )
-    tracker.report_inaccessible("denied", datetime(2025, 1, 1, tzinfo=UTC))
-    record_objects("account", read_bucket(harness))
-    (key,) = harness.stored()
+def test_account_record_keeps_unknown_fields(account: MemberAccount) -> None:
+    harness = account.harness
+    account.scan_all()
+    (key,) = (key for key in harness.stored() if key.startswith("accounts/"))
+    record_objects("account", {key: harness.body(key).encode()})
     harness.s3.put_object(
         Bucket="reports", Key=key, Body=json.dumps(harness.report(key) | {UNKNOWN_FIELD: 1})
     )
-    tracker.report_inaccessible("denied", datetime(2025, 1, 3, tzinfo=UTC))
-    assert (len(harness.alerts()), harness.report(key)[UNKNOWN_FIELD]) == (2, 1)
+    account.role_denied = False
+    assert (len(account.scan_all()), harness.report(key)[UNKNOWN_FIELD]) == (1, 1)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_account_that_any_release_found_inaccessible_is_alerted_once(
+    account: MemberAccount, release: str
+) -> None:
+    for key, body in load_objects(release, "account").items():
+        account.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+    (alert,) = account.scan_all()
+    assert alert["kind"] == "account"
+    assert not [key for key in account.harness.stored() if "/replaced/" in key]
+    assert account.scan_all() == []
 
 
 def test_unconfirmed_reverts_keep_unknown_fields(harness: Any) -> None:

@@ -56,7 +56,7 @@ def test_destroyed_nested_stack_closes_its_findings_once(harness: Any, event: di
     delete_state("Shop~Child")
     harness.invoke(event)
     (alert,) = (json.loads(alert["Message"]) for alert in harness.alerts())
-    assert (alert["kind"], alert["closed"][0]["state"]) == ("ended", "removed")
+    assert (alert["kind"], alert["closed"][0]["state"]) == ("destroyed", "removed")
     assert "may still exist" in alert["closed"][0]["reason"]
     assert "destroyed" in alert["notes"][0]
     assert "nested" not in harness.invoke(event)

@@ -14,7 +14,7 @@ import scan_stack.pipeline
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome
-from driftwarden.notifications.publisher import ReportPublisher
+from driftwarden.notifications.delivery import deliver
 from tests.support.report_builders import ScannedResource, as_undeclared, make_resource
 
 Factory = Callable[..., None]
@@ -168,7 +168,7 @@ class TestFailedScan:
 
     def test_publishes_failure_alert(self, crashed: Any) -> None:
         (alert,) = crashed.alerts()
-        assert alert["Subject"] == "ERROR [failed] Shop us-east-1: the scan failed (the stack was not found)"
+        assert alert["Subject"] == "HIGH [failed] Shop us-east-1: the scan failed (the stack was not found)"
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
     def test_emits_no_metrics(self, crashed: Any) -> None:
@@ -321,21 +321,21 @@ def test_alerts_before_lambda_timeout(
 ) -> None:
     stub_scan(CLEAN)
     published = threading.Event()
-    real_scan, real_deliver = scan_stack.pipeline.run_scan, ReportPublisher.publish
+    real_scan = scan_stack.pipeline.run_scan
 
     def scan_after_alert(*arguments: Any) -> Any:
         assert published.wait(timeout=30)
         return real_scan(*arguments)
 
-    def deliver(self: Any, document: Any, *args: Any, **more: Any) -> Any:
-        delivery = real_deliver(self, document, *args, **more)
+    def deliver_and_resume(*arguments: Any) -> Any:
+        outcome = deliver(*arguments)
         published.set()
-        return delivery
+        return outcome
 
     monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_after_alert)
-    monkeypatch.setattr(ReportPublisher, "publish", deliver)
+    monkeypatch.setattr("scan_stack.alerts.deliver", deliver_and_resume)
     harness.invoke(event, milliseconds=100)
-    assert harness.alerts()[0]["Subject"] == "ERROR [failed] Shop us-east-1: the scan failed (it timed out)"
+    assert harness.alerts()[0]["Subject"] == "HIGH [failed] Shop us-east-1: the scan failed (it timed out)"
 
 
 class TestSecrets:

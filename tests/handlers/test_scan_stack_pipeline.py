@@ -85,7 +85,7 @@ def test_missing_state_fails_with_alert(
     with pytest.raises(DriftwardenError, match="StateNotFound"):
         harness.invoke(event)
     (alert,) = harness.alerts()
-    assert alert["Subject"] == "ERROR [failed] Shop us-east-1: the scan failed (the stack was not found)"
+    assert alert["Subject"] == "HIGH [failed] Shop us-east-1: the scan failed (the stack was not found)"
 
 
 def test_resolved_secret_does_not_leak(

@@ -45,9 +45,10 @@ class DeployedHandlers:
         return scan_stack.handler.handler(_omit_settings(event), context)
 
     def coordinate(self, event: dict[str, Any], context: Any) -> dict[str, Any]:
-        """Deploy the event's fleet, and invoke one step of its run."""
-        fleet = FleetDefinition.model_validate(event["fleet"])
-        self.fleets[fleet.name] = {"revertSources": fleet.revert_kinds} | _get_settings(event)
+        """Invoke the coordinator with an SQS batch, or deploy the event's fleet and invoke one step."""
+        if "Records" not in event:
+            fleet = FleetDefinition.model_validate(event["fleet"])
+            self.fleets[fleet.name] = {"revertSources": fleet.revert_kinds} | _get_settings(event)
         self._deploy(self.fleets)
         return coordinate_fleet.handler.handler(_omit_settings(event), context)
 
