@@ -46,6 +46,7 @@ class Deployment:
     def __init__(self, emulator: Emulator) -> None:
         self._emulator = emulator
         self.alerts_queue = ""
+        self.urgent_queue = ""
         self.approvals_queue = ""
         self.outputs: dict[str, str] = {}
 
@@ -97,8 +98,9 @@ class Deployment:
                 kept = {key: found[key] for key in ("Name", "GroupName", "FlexibleTimeWindow", "Target")}
                 client.update_schedule(**kept, ScheduleExpression="rate(1 minute)")
 
-    def wait_for_alerts(self, stacks: set[str]) -> dict[str, Alert]:
+    def wait_for_alerts(self, stacks: set[str], *, is_urgent: bool = False) -> dict[str, Alert]:
         """Wait for an alert on each stack, and return the first alert per stack."""
+        queue = self.urgent_queue if is_urgent else self.alerts_queue
         found: dict[str, Alert] = {}
         deadline = time.monotonic() + _TIMEOUT_SECONDS
         sqs = self._emulator.client("sqs")
@@ -107,11 +109,9 @@ class Deployment:
                 raise RuntimeError(
                     f"alerts on {stacks - set(found)} did not arrive: {self._emulator.read_log()}"
                 )
-            response = sqs.receive_message(
-                QueueUrl=self.alerts_queue, WaitTimeSeconds=2, MaxNumberOfMessages=10
-            )
+            response = sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=2, MaxNumberOfMessages=10)
             for message in response.get("Messages", []):
-                sqs.delete_message(QueueUrl=self.alerts_queue, ReceiptHandle=message["ReceiptHandle"])
+                sqs.delete_message(QueueUrl=queue, ReceiptHandle=message["ReceiptHandle"])
                 alert = _parse_alert(message["Body"])
                 found = dict.fromkeys(alert.stacks, alert) | found
         return found
@@ -178,6 +178,7 @@ class Deployment:
     def create_inboxes(self) -> None:
         """Create the queues that receive alerts and approval requests."""
         self.alerts_queue = self._emulator.create_inbox("on-call-inbox")
+        self.urgent_queue = self._emulator.create_inbox("pager-inbox")
         self.approvals_queue = self._emulator.create_inbox("approvers-inbox")
 
 

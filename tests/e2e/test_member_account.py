@@ -26,6 +26,7 @@ CONFIGURATION: Final = f"""
 [defaults]
 schedule = "rate(1 day)"
 alert_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"]
+urgent_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:pager-inbox"]
 approval_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:approvers-inbox"]
 four_eyes = false
 
@@ -107,6 +108,12 @@ def edit_billing(emulator: Emulator) -> dict[str, Any]:
     return {"queueUrl": url, "attributes": {"DelaySeconds": "9"}}
 
 
+def make_public(emulator: Emulator, url: str) -> None:
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}
+    policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    emulator.client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"Policy": policy})
+
+
 def get_delay(emulator: Emulator) -> str:
     sqs = emulator.client("sqs")
     url = sqs.get_queue_url(QueueName="bills")["QueueUrl"]
@@ -122,12 +129,17 @@ def test_new_stack_is_discovered_alerted_through_an_event_and_reverted(gate: Gat
     assert gate.deployment.get_latest_report("Network", account=MEMBER)["findings"]
 
     edit_billing(hub)
-    event = build_change_event("sqs", "SetQueueAttributes", edit_billing(member), MEMBER)
-    send_change_event(hub, event)
+    parameters = edit_billing(member)
+    make_public(member, parameters["queueUrl"])
+    send_change_event(hub, build_change_event("sqs", "SetQueueAttributes", parameters, MEMBER))
+    # No run is active, so only the alerts queue can make the coordinator send these.
     alert = gate.deployment.wait_for_alerts({"Billing"})["Billing"]
-    (finding,) = alert.body["findings"]
+    urgent = gate.deployment.wait_for_alerts({"Billing"}, is_urgent=True)["Billing"]
+    exposure, finding = alert.body["findings"]
     assert (alert.body["account"], finding["logicalId"]) == (MEMBER, "Queue")
-    assert f"driftwarden revert request {finding['id']}" in format_alert_text(alert.body)
+    assert (alert.body["severity"], urgent.body["severity"]) == ("critical", "critical")
+    assert urgent.body["findings"][0]["id"] == exposure["id"]
+    assert f"driftwarden revert request {exposure['id']}" in format_alert_text(alert.body)
 
     run = gate.open("Billing", findings=[finding["id"]])
     gate.decide(run, "approve")
@@ -161,3 +173,15 @@ def test_edit_in_another_region_is_alerted_by_the_next_run_without_a_trail_or_an
     stored = hub.client("s3").get_object(Bucket=bucket, Key="fleets/everything/inventory.json")
     (marks,) = (item for item in json.load(stored["Body"])["marks"] if item["region"] == OTHER_REGION)
     assert (marks["problem"], "sqs.amazonaws.com" in marks["services"]) == ("", True)
+
+
+def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) -> None:
+    output = gate.run_cli("doctor", "--send-test").output
+
+    sqs, deployment, messages = gate.emulator.client("sqs"), gate.deployment, list[Any]()
+    for queue in (deployment.alerts_queue, deployment.urgent_queue, deployment.approvals_queue):
+        while batch := sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=10).get("Messages"):
+            messages += [json.loads(message["Body"]) for message in batch]
+    tested = [message["TopicArn"] for message in messages if "[test]" in message["Subject"]]
+    topics = [topic["TopicArn"] for topic in gate.emulator.client("sns").list_topics()["Topics"]]
+    assert sorted(tested) == sorted(topics), output

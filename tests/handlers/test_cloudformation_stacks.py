@@ -220,6 +220,6 @@ def test_denied_listing_removes_no_stack_from_the_fleet(
     shop.cloudformation.errors[operation] = "AccessDenied"
     assert fleet.run_step("discover")["found"] == found
     assert len(shop.harness.report("fleets/shops/inventory.json")["members"]) == 2
-    messages = list_stored_messages(fleet)
+    messages = list_stored_messages(fleet)  # One for each denied region.
     assert messages
     assert all(f"cloudformation:{operation}" in message for message in messages)
