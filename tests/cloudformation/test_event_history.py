@@ -16,6 +16,7 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
 from tests.cloudformation.conftest import REGION, Account
+from tests.support.handlers import SCANNER_CLOCK_USERS
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 OTHER_QUEUE = "https://sqs.us-east-1.amazonaws.com/123456789012/mail"
@@ -52,7 +53,7 @@ class Shop:
 
         patch.setattr(BaseClient, "_make_api_call", call)
         patch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
-        for module in ("scan_stack.run", "tests.support.cloudformation"):
+        for module in (*SCANNER_CLOCK_USERS, "tests.support.cloudformation"):
             patch.setattr(f"{module}.datetime", Clock)
         for module in ("store", "reader"):
             patch.setattr(f"driftwarden.scan.snapshots.{module}.datetime", Clock)

@@ -27,15 +27,11 @@ from tests.handlers.test_coordinate_fleet import (
     build_role_arn,
 )
 from tests.handlers.test_process_change_events import ChangeEventHarness, make_write_event
+from tests.support.handlers import SCANNER_CLOCK_USERS
 
 MEMBER = ACCOUNTS[0]
 CLOCK_USERS = (
-    "scan_stack.run",
-    "scan_stack.alerts",
-    "scan_stack.comparison",
-    "scan_stack.context",
-    "scan_stack.lease",
-    "scan_stack.rules",
+    *SCANNER_CLOCK_USERS,
     "coordinate_fleet.alerts",
     "coordinate_fleet.discover",
     "coordinate_fleet.schedule",
