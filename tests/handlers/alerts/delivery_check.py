@@ -16,6 +16,7 @@ from tests.handlers.alerts.watched_stack import WatchedStack
 
 Fault = str | int
 """A fault of `WatchedStack.scan`, or the number of the one S3, SNS or SQS request that fails, from 1."""
+INVALID_RULES = b"[[ignore"
 _MESSAGE_OPERATIONS = ("Publish", "ListSubscriptionsByTopic", "SendMessage", "GetQueueUrl")
 _DELIVERING_LISTS = ("findings", "unverified", "accepted", "transient")
 
@@ -35,6 +36,7 @@ class DeliveryCheck:
         self._stack, self._get_name = stack, get_name
         self._known: dict[str, SeverityLevel] = {}
         self._flapping: dict[str, SeverityLevel] = {}
+        self._ignored: dict[str, SeverityLevel] = {}
         self._failing_request = 0
         self._lock = threading.Lock()
         self._call, stack.call = stack.call, self._intercept  # type: ignore[method-assign]
@@ -67,6 +69,9 @@ class DeliveryCheck:
             )
             covered = [SeverityLevel.LOW, self._known.get(name), self.undelivered.get(name)]
             covered += [] if level is SeverityLevel.CRITICAL else [self._flapping.get(name)]
+            if self._stack.objects.get(self._stack.ignore_file) == INVALID_RULES:
+                # The last valid rules still hide what they were announced to hide.
+                covered.append(self._ignored.get(name))
             if not finding.suppression and not any(other and other.is_at_least(level) for other in covered):
                 self.undelivered[name] = level
 
@@ -76,6 +81,10 @@ class DeliveryCheck:
         # Readers are told that later returns of these values are held.
         for entry in (entry for entry in alert.get("flapping", ()) if entry["type"]):
             self._flapping[self._get_name(entry["logicalId"], entry["path"])] = SeverityLevel(
+                entry["severity"]
+            )
+        for entry in (entry for entry in alert.get("accepted", ()) if entry["state"] == "ignored"):
+            self._ignored[self._get_name(entry["logicalId"], entry["path"])] = SeverityLevel(
                 entry["severity"]
             )
         for list_name in ("closed", *reversed(_DELIVERING_LISTS)):

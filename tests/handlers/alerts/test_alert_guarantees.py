@@ -49,6 +49,11 @@ def get_kinds(entries: list[dict[str, Any]]) -> list[str]:
     return [entry["kind"] for entry in entries]
 
 
+def omit_missed_scans(alerts: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """A fleet also announces that a scan stored no result, and the end of that problem."""
+    return [alert for alert in alerts if "watched stacks were not scanned" not in alert["headline"]]
+
+
 def _remove_queue(stack: WatchedStack) -> None:
     del stack.template["Queue"]
     stack.deleted_queues.add(stack.physical_ids["Queue"])
@@ -144,12 +149,12 @@ def test_change_during_a_deployment_is_alerted_after_it(stack: WatchedStack, val
 )
 def test_resolved_is_never_the_last_alert_while_drifted(stack: WatchedStack, fault: str) -> None:
     alerts = edit(stack, Queue=5) + edit(stack, fault, Queue=30) + edit(stack, Queue=5)
-    assert alerts[-1]["kind"] == "drift"
+    assert omit_missed_scans(alerts)[-1]["kind"] == "drift"
 
 
 def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
-    assert get_kinds(edit(stack, "PutObject findings/", Queue=5)) == ["drift"]
-    (alert,) = edit(stack, Queue=30)
+    assert get_kinds(omit_missed_scans(edit(stack, "PutObject findings/", Queue=5))) == ["drift"]
+    (alert,) = omit_missed_scans(edit(stack, Queue=30))
     assert (alert["exitStatus"], get_kinds(alert["notices"])) == (0, ["historyNotSaved"])
 
 
@@ -160,7 +165,7 @@ def test_end_of_an_unsaved_finding_is_delivered(
     monkeypatch.setenv("SECURITY_HUB", "true")
     edit(stack, fault, Queue=5)
     edit(stack, "PutObject findings/", Queue=30)
-    (alert,) = stack.scan() + stack.scan()
+    (alert,) = omit_missed_scans(stack.scan() + stack.scan())
     assert [(entry["logicalId"], entry["state"]) for entry in alert["closed"]] == [("Queue", "resolved")]
     assert stack.security_hub_states == ["ACTIVE", "ARCHIVED"]
     assert LEASE not in stack.objects
@@ -290,7 +295,9 @@ class TestCorruptObjects:
         objects = dict(stack.objects)
         for corrupted in iter_corrupted(json.loads(objects[key]), garbage):
             stack.objects = {**objects, key: json.dumps(corrupted).encode()}
-            assert not any(alert["closed"] for alert in stack.scan()), corrupted
+            # A fleet that cannot find the report sends a grouped alert, which has no `closed`.
+            ends = [a for a in stack.scan() if a.get("closed") or a["kind"] in ("ended", "resolved")]
+            assert not ends, corrupted
             assert stack.response.get("exitStatus") == 1, corrupted
 
     @pytest.mark.parametrize(("field", "value"), [("startedAt", "z"), ("stack", "Other"), ("findings", None)])

@@ -23,7 +23,7 @@ from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import OPEN_STATES
 from driftwarden.reports.document import ScanReport
-from tests.handlers.alerts.delivery_check import DeliveryCheck, Fault
+from tests.handlers.alerts.delivery_check import INVALID_RULES, DeliveryCheck, Fault
 from tests.handlers.alerts.memory_aws import MANAGED, RULES
 from tests.handlers.alerts.watched_fleet import RUN_STOPS, FleetCloudFormationStack, FleetStack
 from tests.handlers.alerts.watched_stack import (
@@ -75,7 +75,6 @@ NEIGHBOUR_STATES = (
     (2, "UPDATE_ROLLBACK_FAILED", "UPDATE_FAILED"),
 )
 """The version of the policy that another stack declares, that stack's status, and the policy's."""
-INVALID_RULES = b"[[ignore"
 names = st.sampled_from(list(LOCATIONS))
 choices = st.integers(0, 2)
 faults = st.just("") | st.sampled_from(HISTORY_FAULTS) | st.sampled_from(OTHER_FAULTS)

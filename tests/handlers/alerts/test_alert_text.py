@@ -80,7 +80,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         (
             {"Queue": 6},
             {"only": "Queue"},
-            f"{medium}changed again: VisibilityTimeout changed from 30 to 6 (Queue)",
+            f"{medium}changed again: VisibilityTimeout changed from 30...",
         ),
         ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
         ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
@@ -88,10 +88,13 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
     ):
         stack.live |= edit
         alert, sent, email = scan(stack, **event)
-        assert (sent, alert.get("severity", "info")) == (subject, subject.split()[0].lower())
+        assert sent == f"{subject}; 1 critical open"
+        assert alert.get("severity", "info") == subject.split()[0].lower()
         assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
     stack.deny_state()
-    assert scan(stack)[1] == "HIGH [failed] Shop us-east-1: the scan failed (access was denied)"
+    assert (
+        scan(stack)[1] == "HIGH [failed] Shop us-east-1: the scan failed (access was denied); 1 critical open"
+    )
 
 
 @pytest.mark.parametrize("is_known", [True, False])

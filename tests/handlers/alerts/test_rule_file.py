@@ -275,9 +275,8 @@ class TestIgnoreCommand:
             fleet.edit(stack, tags={"CostCenter": stack})
 
     def test_tag_is_silenced_everywhere_with_one_low_message(self, fleet: Shops) -> None:
-        for name in STACKS[:3]:
-            self.tag(fleet, name)
-            assert len(fleet.run()) == 1
+        self.tag(fleet, *STACKS[:3])
+        assert len(fleet.run()) == 1
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
         assert "3 low, in 3 stack(s)" in result.out
         assert f"driftwarden scan Shop0 --account {ACCOUNT} --stack-region us-east-1" in result.output

@@ -8,6 +8,7 @@ import pytest
 
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
+from driftwarden.notifications.updates import list_updates
 from driftwarden.scan.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
@@ -182,6 +183,13 @@ def test_upgrade_keeps_findings_their_ages_and_acceptances(
     assert [f["suppression"]["reason"] for f in findings if "suppression" in f] == ["incident 42"] * len(
         ACCEPTED
     )
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_upgrade_does_not_page_for_a_known_critical_finding(release: str) -> None:
+    history = FindingHistory.parse(load_objects(release, "cdkd")[HISTORY])
+    assert "critical" in {finding.level for finding in history.open_findings}
+    assert [update for update in list_updates(history, history.updated_at) if update.is_due] == []
 
 
 def test_scan_after_ignoring_is_quiet(stack: WatchedStack) -> None:

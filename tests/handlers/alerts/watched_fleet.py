@@ -26,7 +26,8 @@ SETTINGS = {
 }
 RUN_STOPS = "run stops"
 """A fault that ends a run after its scans."""
-_MAX_QUEUED_CALLS = 5
+_MAX_QUEUED_CALLS = 8
+"""A call is repeated every minute until an abandoned claim has expired, which takes five."""
 _REPORT_KEY = re.compile(r"reports/.*/\d{8}T\d{6}Z(-[^/]+)")
 
 
@@ -84,6 +85,9 @@ class FleetStack(WatchedStack):
 
     def _run_fleet(self) -> None:
         """Act as the state machine, which stops if discovery fails, but not if a scan does."""
+        if self.fault:
+            # Stored times have whole seconds. The previous result must not hide that this run leaves none.
+            self.wait(1 / 3600)
         table = {"name": FLEET, "source": self.id.source.value, "regions": [self.id.region]}
         event = {
             "run": f"run-{self._counter}",
