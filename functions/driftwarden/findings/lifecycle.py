@@ -262,7 +262,7 @@ def _update_present(
     if is_rerated and current and (current.level, current.digest) == (previous.level, finding.digest):
         # Nothing happened in AWS if only the rules of a new release rate the value differently. The
         # reminder interval restarts, because the shorter one of a higher level may have passed already.
-        finding = restate_value(finding, seen_at=now)
+        finding = restate_value(finding, level=finding.level, seen_at=now)
     return track_flapping(finding, now)
 
 

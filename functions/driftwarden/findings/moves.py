@@ -42,7 +42,8 @@ def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> T
     if not (reported.evidence and reported.evidence.is_unchanged):
         return finding
     current, moved = finding.revisions.current, replace(finding, digest=digest_live_value(reported.live))
-    return restate_value(moved) if current and current.digest == finding.digest else moved
+    is_confirmed = current and current.digest == finding.digest
+    return restate_value(moved, digest=moved.digest) if is_confirmed else moved
 
 
 def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:

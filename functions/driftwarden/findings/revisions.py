@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import timedelta
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
@@ -72,12 +72,12 @@ def add_end(finding: TrackedFinding) -> TrackedFinding:
     return replace(finding, revisions=update)
 
 
-def restate_value(finding: TrackedFinding, seen_at: str = "") -> TrackedFinding:
-    """Give the current revision the finding's digest and level, because nothing happened in AWS."""
+def restate_value(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
+    """Change fields of the current `ConfirmedValue` without a new revision. Nothing happened in AWS."""
     revisions = finding.revisions
     if (current := revisions.current) is None:
         return finding
-    value = replace(current, digest=finding.digest, level=finding.level, seen_at=seen_at or current.seen_at)
+    value = replace(current, **fields)
     return replace(finding, revisions=replace(revisions, values=(*revisions.values[:-1], value)))
 
 

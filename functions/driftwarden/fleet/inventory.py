@@ -200,7 +200,9 @@ def refresh_inventory(
     failures = [*accounts.failures, *_list_gaps(listings, previous, accounts)]
     known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
     gaps = {gap.source for gap in previous.gaps}
-    outages = {(m.source_key, m.region): m.unlisted_since for m in previous.members if m.is_unlisted}
+    outages: dict[object, str] = {
+        (m.source_key, m.region): m.unlisted_since for m in previous.members if m.is_unlisted
+    }
     for source, listing in listings.items():
         if listing.invalid:
             failures.append(DiscoveryFailure(source=f"{source}, invalid names", reason=listing.invalid))

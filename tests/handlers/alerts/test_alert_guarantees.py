@@ -152,6 +152,25 @@ def test_resolved_is_never_the_last_alert_while_drifted(stack: WatchedStack, fau
     assert omit_missed_scans(alerts)[-1]["kind"] == "drift"
 
 
+def test_rise_in_severity_that_a_deploy_delays_is_sent(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The rating of an edited policy depends on the role's other policies, which the deploy changes."""
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+    edit(stack, Extra=2)
+    stack.accept("Extra")
+    stack.scan()
+    (first,) = edit(stack, Extra=1)
+    stack.apply({"Own": 2})
+    stack.lock()
+    stack.save_state(capture=False)
+    assert stack.scan() == []
+    stack.save_state()
+    stack.unlock()
+    (second,) = stack.scan()
+    assert (first["severity"], second["severity"], second["updates"]) == ("low", "medium", {"raised": 1})
+
+
 def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
     assert get_kinds(omit_missed_scans(edit(stack, "PutObject findings/", Queue=5))) == ["drift"]
     (alert,) = omit_missed_scans(edit(stack, Queue=30))
