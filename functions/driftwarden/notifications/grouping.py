@@ -43,7 +43,8 @@ class Message:
     @cached_property
     def id(self) -> str:
         """The same for every attempt to send these updates."""
-        parts = sorted(f"{update.stack} {update.id} {update.status.revision}" for update in self.updates)
+        # A problem keeps its revision when it ends.
+        parts = sorted(f"{u.stack} {u.id} {u.status.revision} {u.change}" for u in self.updates)
         return hashlib.sha256(ascii([self.owner, parts]).encode()).hexdigest()[:16]
 
     @property

@@ -316,6 +316,15 @@ class TestRoutes:
             fleet.run()
         assert list_topics(fleet.run()) == ALL_TOPICS
 
+    def test_chat_gets_the_end_of_a_problem_that_email_missed(self, fleet: Shops) -> None:
+        fleet.connect_topics()
+        deny_listing(fleet)
+        with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
+            fleet.run()
+        fleet.account.api.errors.clear()
+        titles = [alert["content"]["title"] for alert in select(fleet.run(), "chat")]
+        assert ["has ended" in title for title in titles] == [False, True]
+
     def test_failed_chat_message_is_reported_and_retried(self, fleet: Shops) -> None:
         fleet.connect_topics()
         fleet.edit("Shop0", VisibilityTimeout=5)
