@@ -52,7 +52,7 @@ def send_run_alerts(
     sender.send_rule_changes()
     state = claim_record(state, now, takes_over=True) or state
     owners = {row.stack_id: sender.find_owner(row.stack_id, row.owner) for row in rows}
-    known = {*previous, *(m.stack_id for m in inventory.destroyed), *parse_stack_paths(record.unsent_stacks)}
+    known = {*previous, *(member.stack_id for member in inventory.destroyed)}
     due = [*(row.stack_id for row in rows if row.alert_due), *sorted(known - owners.keys())]
     due += sorted(parse_stack_paths((*record.unsent_stacks, *record.waiting_stacks)))
     updates = [*list_updates(state.record, now), *sender.load_updates(due)]
@@ -120,12 +120,9 @@ def send_requested_alerts(batch: Mapping[str, Any], environment: FleetEnvironmen
 
 
 def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> FleetSender:
-    bucket, settings, started = (
-        environment.open_bucket(),
-        environment.settings[request.fleet],
-        datetime.now(UTC),
-    )
-    inventory, now = load_cached_inventory(bucket, request.fleet), format_timestamp(started)
+    now = format_timestamp(datetime.now(UTC))
+    bucket, settings = environment.open_bucket(), environment.settings[request.fleet]
+    inventory = load_cached_inventory(bucket, request.fleet)
     sender, queue = FleetSender(environment, settings, inventory, now), settings.alerts_queue or ""
     if request.has_rule_changes:
         sender.send_rule_changes()

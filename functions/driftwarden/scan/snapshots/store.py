@@ -177,7 +177,7 @@ class SnapshotStore:
         put_if_unchanged(self.bucket, build_snapshot_key(self._stack), body, self._stored.etag)
 
     def _load_history(self, scanner: ResourceScanner) -> FindingHistory | None:
-        """Return None if S3 fails. The publisher reads the history again, and reports a failure."""
+        """Return None if S3 fails. The scanner reads the history again, and reports a failure."""
         self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         try:
             return load_history(self.bucket, self._stack).record
