@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 import sys
+from base64 import b64encode
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from importlib.util import find_spec
@@ -393,6 +394,29 @@ def test_identifier_without_a_safe_reference_reaches_no_other_stack(
     deploy_worker(shop)
     shop.edit("Worker", {"Description": live})
     assert f"would get this stack's value of {source}." in shop.refuse(stack="Storefront")
+
+
+def test_identifier_in_another_property_does_not_excuse_a_new_one(shop: Shop) -> None:
+    head = "Parameters:\n  Stage: {Type: String, Default: prod}\n"
+    variables = "Environment: {Variables: {HELP: see-prod-runbook, MAIL: mail-prod}}"
+    shop.deploy(function("Description: old", variables), head=head)
+    shop.edit("Worker", {"Description": "ledger-prod"})
+    assert "would get this stack's value of Stage." in shop.refuse()
+    shop.edit("Worker", {"Description": "old", "Environment.Variables.MAIL": "post-prod"})
+    assert "MAIL: post-prod" in shop.run().out
+
+
+def test_identifier_in_an_encoded_script_reaches_no_other_stack(shop: Shop) -> None:
+    deploy_worker(shop)
+    shop.edit("Worker", {"Description": b64encode(b"aws s3 ls --region us-east-1").decode()})
+    assert "would get this stack's value of AWS::Region." in shop.refuse(stack="Storefront")
+
+
+@pytest.mark.parametrize("password", ["xK9#mP2", "aB3/x9Q+Lm2/Pq7=Zt5"])
+def test_password_with_many_symbols_needs_only(shop: Shop, password: str) -> None:
+    shop.deploy(function())
+    shop.edit("Worker", {"Environment.Variables": {"SALT": password}})
+    assert "The variable has an opaque value" in shop.refuse()
 
 
 def test_possible_export_is_refused_while_exports_cannot_be_listed(shop: Shop) -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from base64 import b64decode
+from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -27,6 +29,7 @@ _ATTRIBUTE: Final = re.compile(r"(?=.*\d).{12}")
 """Texts that may contain an attribute or an export, such as an ARN. Reading those takes requests."""
 _SECOND_VALUE: Final = re.compile(r"Second\w+")
 """The names, ids, imports and parameter values that the second stack is given."""
+_SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
 _MIN_STACK_NAME_LENGTH: Final = 6
 _SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
 """Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
@@ -101,9 +104,10 @@ class StackIdentifiers:
         stacks = _create_second_stack(before), _create_second_stack(after)
         for name in after.source.resources:
             old, new = (_list_texts(stack, name) for stack in stacks)
-            self._check_exports(new - old)
-            for item in (item for text in sorted(new - old) for item in self.find(text)):
-                if not (item.is_declared or item.is_in(old)):
+            added, replaced = sorted(new.keys() - old.keys()), old - new
+            self._check_exports(added)
+            for item in (item for text in added for item in self.find(text)):
+                if not (item.is_declared or item.is_in(replaced)):
                     source = ", ".join(list_inputs(item.expression))
                     raise Refusal(
                         f"Other stacks of this file would get this stack's value of {source}. "
@@ -230,8 +234,18 @@ def _invent_id(*names: str) -> str:
     return f"Second{abs(hash(names))}"
 
 
-def _list_texts(stack: Evaluator, logical_id: str) -> set[str]:
-    """Return the strings in a resource's properties, and keys such as `kubernetes.io/cluster/shop`."""
+def _list_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
+    """Count the strings in a resource's properties, and keys such as `kubernetes.io/cluster/shop`."""
     values = stack.evaluate(stack.template.resources[logical_id].get("Properties"))
     keys = (key for key, _ in iter_fields(values) if not key.isalnum())
-    return {UNKNOWN_PATTERN.sub("", text) for text in (*iter_strings(values), *keys)}
+    return Counter(UNKNOWN_PATTERN.sub("", _decode_script(text)) for text in (*iter_strings(values), *keys))
+
+
+def _decode_script(text: str) -> str:
+    """Return the script that a Base64 text such as `UserData` encodes, or else the text itself."""
+    try:
+        script = b64decode(text, validate=True).decode("ascii")
+    except ValueError:
+        return text
+    # A short name can be valid Base64 by chance.
+    return script if _SCRIPT.search(script) else text
