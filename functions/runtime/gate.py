@@ -53,7 +53,7 @@ E = TypeVar("E", bound=BaseModel)
 
 def _validate_reason(text: str) -> str:
     if not has_readable_text(text):
-        raise ValueError("must contain a written reason for the audit record")
+        raise ValueError("must contain a written reason for the audit record: at least two letters or digits")
     return text
 
 

@@ -59,7 +59,7 @@ def require_full_id(text: str) -> None:
         raise UsageError(f"{format_untrusted(text)} is not a finding id. `driftwarden status` lists the ids.")
     if is_short_id(text):
         raise UsageError(
-            f"The id {text} is cut off, and too short to name only one finding. "
+            f"The id {text} is cut off, and this command needs all of it. "
             "Copy the complete id from `driftwarden status` or from a new scan."
         )
 
